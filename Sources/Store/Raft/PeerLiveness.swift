@@ -4,7 +4,7 @@ import AdaptiveTimeout
 struct PeerLiveness: Sendable {
   /// In ticks.
   private(set) var timeout: AdaptiveTimeout
-  private var lastArrival: (tick: Int, term: Term)?
+  private var lastArrival: (tick: Int, term: Term, roundTrip: Int)?
   /// The longest gap since the last decay.
   private var longestGap: Int = 0
 
@@ -12,12 +12,13 @@ struct PeerLiveness: Sendable {
 
   /// Records a message of the stream between a leader and its follower, even of a past term.
   ///
-  /// A gap far beyond the timeout is an outage, and must not slow the next failover.
+  /// A gap far beyond the timeout is an outage, and must not slow the next failover. It is judged by
+  /// the round trip from before it, because a probe that waited through the outage measures that too.
   mutating func arrived(at tick: Int, term: Term, roundTrip: Int) {
-    defer { lastArrival = (tick, term) }
+    defer { lastArrival = (tick, term, roundTrip) }
     guard let lastArrival, lastArrival.term == term else { return }
     let gap = tick - lastArrival.tick
-    guard gap > longestGap, 2 * gap <= 5 * (timeout.value + roundTrip) else { return }
+    guard gap > longestGap, 2 * gap <= 5 * (timeout.value + lastArrival.roundTrip) else { return }
     longestGap = gap
     if 2 * gap > timeout.value { timeout.observe(gap) }
   }

@@ -30,6 +30,9 @@ struct Progress: Sendable {
   private(set) var inFlight: [Sent] = []
   /// What their entries take.
   private(set) var inFlightBytes = 0
+  /// The most appends that may be on their way. After a rejection it starts at one and doubles with
+  /// each round trip, as in TCP's slow start, so that a lost append does not cost a full window.
+  var window: Int = .max
   /// The highest commit index an append told the follower.
   var commitSent: LogIndex = 0
   /// Heard from since the last check of the quorum.
@@ -90,5 +93,6 @@ struct Progress: Sendable {
     let answered = inFlight.firstIndex { $0.last > index } ?? inFlight.count
     for append in inFlight[..<answered] { inFlightBytes -= append.bytes }
     inFlight.removeFirst(answered)
+    window += min(answered, .max - window)
   }
 }

@@ -63,11 +63,16 @@ extension RaftNode {
       return
     }
     if min(log.persisted, log.committed) < log.lastIndex { handover.lostTicks += 1 }
-    let patience = handover.patience.value * (isDiskSlow ? 1 : Self.linkPatienceFactor)
-    guard handover.lostTicks >= patience else { return }
+    guard handover.lostTicks >= patienceTicks(isDiskSlow: isDiskSlow) else { return }
     handover.lostTicks = 0
     handover.patience.expire()
     transferLeadership(to: successor.id)
+  }
+
+  private func patienceTicks(isDiskSlow: Bool) -> Int {
+    guard isDiskSlow else { return Self.linkPatienceFactor * handover.patience.value }
+    // With a full backlog no replica's writes go on, which is worse than flapping.
+    return isBacklogFull ? handover.patience.minimum : handover.patience.value
   }
 
   private var fastestSuccessor: (id: ReplicaID, ticks: Int)? {

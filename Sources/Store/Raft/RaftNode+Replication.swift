@@ -7,9 +7,7 @@ extension RaftNode {
   ///   waits to be applied. Otherwise where the first payload stands; it is committed when an
   ///   entry with that index *and* term is delivered.
   public mutating func propose(_ payloads: [[UInt8]]) -> (term: Term, firstIndex: LogIndex)? {
-    guard role == .leader, transferee == 0, !payloads.isEmpty,
-      log.unappliedBytes < configuration.maximumUnappliedBytes
-    else { return nil }
+    guard role == .leader, transferee == 0, !payloads.isEmpty, !isBacklogFull else { return nil }
     let first = log.lastIndex + 1
     log.append(
       payloads.enumerated().map { offset, payload in
@@ -17,6 +15,9 @@ extension RaftNode {
       })
     return (term, first)
   }
+
+  /// Whether so much waits to be applied that a leader takes no proposals.
+  var isBacklogFull: Bool { log.unappliedBytes >= configuration.maximumUnappliedBytes }
 
   /// A sync finished that covered the entries up to `index`, whose term is `term`, and the hard
   /// state handed out before. Reports about entries that were replaced since are ignored.
@@ -56,7 +57,7 @@ extension RaftNode {
     case .probe: return !peer.probeSent
     case .replicate:
       return peer.next <= log.lastIndex
-        && peer.inFlight.count < configuration.maximumInFlightAppends
+        && peer.inFlight.count < min(peer.window, configuration.maximumInFlightAppends)
         && peer.inFlightBytes < configuration.maximumInFlightBytes
     case .snapshot: return false
     }
@@ -211,6 +212,7 @@ extension RaftNode {
       // An answer that was overtaken by a later acceptance says nothing.
       guard index > progress[position].match, index < progress[position].next else { return }
       progress[position].becomeProbe()
+      progress[position].window = 1
     case .probe:
       guard index == progress[position].next - 1 else { return }
       progress[position].probeSent = false

@@ -104,6 +104,19 @@ import Testing
     #expect((10..<20).contains(ticksInRole()))
   }
 
+  @Test(arguments: [(isKnownBefore: true, timeout: 80), (isKnownBefore: false, timeout: 10)])
+  mutating func aRoundTripThatMeasuredAnOutageDoesNotExcuseIt(isKnownBefore: Bool, timeout: Int) {
+    let heartbeat = Message.Body.heartbeat(commit: 0, readContext: 0)
+    let distant = PeerSpeed(roundTrip: 30, sync: 0, commit: 30)
+    if isKnownBefore { node.setSpeed(distant, of: 2) }
+    receive(heartbeat)
+    for _ in 0..<40 { node.tick() }
+    node.setSpeed(distant, of: 2)
+    receive(heartbeat)
+    node.setSpeed(Self.fast, of: 2)
+    #expect(node.silenceTicks(of: 2) == timeout)
+  }
+
   @Test mutating func arrivingBytesCountAsLifeAndPromiseNothing() {
     receive(.heartbeat(commit: 0, readContext: 0))
     sync()
@@ -141,8 +154,8 @@ import Testing
   }
 
   /// Returns the successor that a leader chooses within 300 ticks in which a write waits.
-  private mutating func successor(commits: Bool, syncs: Bool) -> ReplicaID? {
-    _ = node.propose([[1]])
+  private mutating func successor(commits: Bool, syncs: Bool, bytes: Int = 1) -> ReplicaID? {
+    _ = node.propose([[UInt8](repeating: 1, count: bytes)])
     if syncs { sync() } else { _ = node.takeActions() }
     for _ in 0..<300 where node.transferee == 0 {
       for peer in ReplicaID(2)...3 { accept(commits ? 2 : 1, from: peer) }
@@ -170,6 +183,13 @@ import Testing
     #expect((successor(commits: commits, syncs: false) != nil) == commits)
   }
 
+  @Test(arguments: [(bytes: 1, handsOver: false), (bytes: 16 << 20, handsOver: true)])
+  mutating func aFullBacklogEndsThePatienceThatPreventsFlapping(bytes: Int, handsOver: Bool) {
+    lead()
+    node.handover.patience.observe(500)
+    #expect((successor(commits: true, syncs: false, bytes: bytes) != nil) == handsOver)
+  }
+
   @Test mutating func aDistantLeaderHandsOver() {
     lead()
     for peer in ReplicaID(2)...3 {
@@ -195,6 +215,21 @@ import Testing
     }
     accept(1, from: 2)
     #expect(entryCounts(sync()) == [1])
+  }
+
+  @Test mutating func theWindowDoublesFromOneAfterARejection() {
+    lead()
+    _ = node.propose(Array(repeating: [UInt8](repeating: 0, count: 1 << 20), count: 15))
+    func appendCount(_ messages: [Message]) -> Int {
+      messages.count { if $0.to == 2, case .append = $0.body { true } else { false } }
+    }
+    #expect(appendCount(sync()) == 15)
+    receive(.appendResponse(rejected: true, index: 2, hintIndex: 1, hintTerm: 1))
+    #expect(appendCount(sync()) == 1)
+    for (index, count) in [(1, 1), (2, 2), (4, 4), (8, 8)] as [(LogIndex, Int)] {
+      accept(index, from: 2)
+      #expect(appendCount(sync()) == count)
+    }
   }
 
   @Test mutating func aLateReadIndexCounts() throws {

@@ -64,6 +64,18 @@ import Testing
     #expect(outcome.succeeded, "\(outcome)")
   }
 
+  /// In order: reordered appends reopened the whole window with each step; a new leader with a
+  /// stalled disk and a full backlog stayed; twice, a pause lengthened a later failover.
+  @Test(
+    arguments: [
+      (793_086_849_141_098, nil), (793_086_849_137_289, nil), (1_065, .silentLeader),
+      (2_773, .silentLeader),
+    ] as [(UInt64, SimulationOptions.Scenario?)])
+  func whatOnceStalledDoesNotStallAgain(seed: UInt64, scenario: SimulationOptions.Scenario?) {
+    let outcome = runSimulation(seed: seed, options: SimulationOptions(scenario: scenario))
+    #expect(outcome.succeeded, "\(outcome)")
+  }
+
   /// 609: the writes outran a follower's link. 773: a split vote waited for a slow voter. 3306: a
   /// request timed out while the leader's large messages held up its probes. 5221: a replica with
   /// narrow links won the election.
