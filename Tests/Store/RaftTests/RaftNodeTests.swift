@@ -73,7 +73,9 @@ import Testing
       #expect(appends(node.takeActions()) == [])
     }
     accept(&node, 2)
-    #expect(appends(node.takeActions()) == Array(2...10))
+    #expect(appends(node.takeActions()) == [2])
+    accept(&node, 3)
+    #expect(appends(node.takeActions()) == [3, 4])
   }
 
   /// The leader that goes may be the only one with the entry that says so, and so have a better log than
