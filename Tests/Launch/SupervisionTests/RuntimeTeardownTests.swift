@@ -18,6 +18,10 @@ struct RuntimeTeardownTests {
     sleep 60 & if [ -e "$0/freezer.state" ]; then echo FROZEN >"$0/freezer.state"; fi
     echo $! >"$0/cgroup.procs"; wait
     """,
+    "the whole cluster is frozen": """
+    sleep 60 & if [ -e "$0/freezer.state" ]; then echo FROZEN >"$0/../../freezer.state"; fi
+    echo $! >"$0/cgroup.procs"; wait
+    """,
   ]
 
   @Test(arguments: scripts.keys.sorted()) func noProcessOfAPodSurvives(state: String) async throws {

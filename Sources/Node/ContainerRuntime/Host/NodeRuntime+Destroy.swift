@@ -84,8 +84,10 @@ extension NodeRuntime {
   /// runc freezes a container while it signals it, and leaves it so if it dies meanwhile. With
   /// cgroup v1, a frozen process outlasts SIGKILL.
   private func thawCgroups() {
-    for folder in cgroupFolders().filter({ $0.contains("/freezer/") }).flatMap(foldersBelow) {
-      try? "THAWED".write(toFile: "\(folder)/freezer.state", atomically: false, encoding: .utf8)
+    for root in cgroupFolders() where root.contains("/freezer/") {
+      for folder in ownFolders(around: root) {
+        try? "THAWED".write(toFile: "\(folder)/freezer.state", atomically: false, encoding: .utf8)
+      }
     }
   }
 
@@ -161,6 +163,11 @@ extension NodeRuntime {
       .filter { FileManager.default.fileExists(atPath: $0) }
   }
 
+  /// A node's cgroups, deepest first, and then that of its local cluster.
+  private func ownFolders(around root: String) -> [String] {
+    foldersBelow(root) + (placement == .host ? [] : [(root as NSString).deletingLastPathComponent])
+  }
+
   /// Deepest first.
   private func foldersBelow(_ root: String) -> [String] {
     var found: [String] = []
@@ -200,11 +207,8 @@ extension NodeRuntime {
   }
 
   private func removeCgroups() {
-    for root in cgroupFolders() {
-      for folder in foldersBelow(root) { rmdir(folder) }
-      // The cluster's folder goes with its last node.
-      if placement != .host { rmdir((root as NSString).deletingLastPathComponent) }
-    }
+    // The cluster's folder goes with its last node.
+    for folder in cgroupFolders().flatMap(ownFolders) { rmdir(folder) }
   }
 
   /// Shims listen on sockets in /run/containerd/s, whose paths their bundles name.
