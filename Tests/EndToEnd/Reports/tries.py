@@ -133,10 +133,14 @@ class Attempt(Trial):
 
 
 def kill_leader(testbed):
-    """Returns whether there was a leader. The supervisor starts it again."""
-    leader = re.search(r"(?m)^(\d+) .*\bleader\b", run([testbed.binary, "status"])[1])
-    command = f"{testbed.binary} server --config {testbed.directory}/cluster.conf --id {leader and leader[1]}"
-    return run(["pkill", "-KILL", "-xf", command])[0] == 0
+    """Returns whether there was a leader. The supervisor starts it again.
+
+    It waits for the commands that set up or remove a case, because kubectl does not repeat an interrupted write.
+    """
+    with testbed.edits.exclusive():
+        leader = re.search(r"(?m)^(\d+) .*\bleader\b", run([testbed.binary, "status"])[1])
+        command = f"{testbed.binary} server --config {testbed.directory}/cluster.conf --id {leader and leader[1]}"
+        return run(["pkill", "-KILL", "-xf", command])[0] == 0
 
 
 def outage_seconds(requests):
