@@ -71,6 +71,14 @@ extension Change {
       || event.podTemplate != previous?.podTemplate && !event.subject.isOne(of: .pods)
   }
 
+  /// Whether it creates a CronJob, or changes its Jobs by more than annotations. Needs the values.
+  fileprivate var changesNextJob: Bool {
+    previous == nil
+      || edits.contains {
+        $0.path.hasPrefix("spec.jobTemplate") && !$0.path.contains("metadata.annotations")
+      }
+  }
+
   /// Whether it only replaces or adds pods, and so at most reveals a fault. Needs the values.
   var isTrigger: Bool {
     let edits = edits
@@ -79,11 +87,22 @@ extension Change {
         && edits.allSatisfy {
           $0.path.hasPrefix("spec.template.metadata.annotations")
             || $0.path == "spec.replicas" && $0.old?.intValue ?? 1 < $0.new?.intValue ?? 1
+            || $0.path == "spec.suspend" && $0.old == true && event.subject.isWorkload
         }
   }
 }
 
 extension [Change] {
+  /// Takes a CronJob's edits newest first, and returns those that set its last Job apart from its
+  /// last good one.
+  func untried(by status: BatchV1.CronJobStatus, failingSince onset: Instant) -> [Change] {
+    filter {
+      let seconds = Int64($0.event.timeMilliseconds / 1_000)
+      return $0.changesNextJob && seconds >= status.lastSuccessfulTime?.seconds ?? .min
+        && ($0.event.instant <= onset || seconds < status.lastScheduleTime?.seconds ?? .min)
+    }.standing(keepsUndos: false)
+  }
+
   /// Takes edits newest first, and leaves out those that a later one has put back.
   ///
   /// - Parameters:

@@ -42,8 +42,19 @@ extension Investigation {
     var found = Candidate(
       unexplained: finding, "a status reports it, and no edit of the object directly precedes that")
     found.onset = onset
-    guard let onset, !finding.subject.isOne(of: .nodes, .services),
-      let edit = try await checks.edits(ofWorkload: finding.subject).first(where: {
+    guard let onset, !finding.subject.isOne(of: .nodes, .services) else { return found }
+    var edits = try await checks.edits(ofWorkload: finding.subject)
+    if finding.kind == .jobFailed, finding.subject.isOne(of: .cronJobs) {
+      let status = BatchV1.CronJob(object(finding.subject)?.object ?? .null).status
+      edits = edits.untried(by: status, failingSince: onset)
+      // Without its pods, nothing tells one such edit from another.
+      guard edits.count < 2 else {
+        found.evidence = "its Jobs have had several edits that no good run has followed"
+        return found
+      }
+    }
+    guard
+      let edit = edits.first(where: {
         $0.event.instant <= onset && !$0.edits.allSatisfy { $0.path.hasPrefix("metadata") }
       }), !edit.isTrigger, onset.seconds(since: edit.event.instant) < Self.statusSeconds
     else { return found }

@@ -130,7 +130,9 @@ extension Investigation {
     guard let well = ready.first(where: { $0.end ?? checks.now >= onset }) ?? ready.last else {
       return nil
     }
-    return try await earlierEdit(behind: failure, besides: root, near: [], after: well.creation)
+    // The workload itself may have been edited while it was suspended or scaled to zero.
+    let near: Set<Subject> = root?.isTrigger == true ? [failure.subject] : []
+    return try await earlierEdit(behind: failure, besides: root, near: near, after: well.creation)
   }
 
   private func earlierEdit(
