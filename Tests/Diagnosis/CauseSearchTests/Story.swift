@@ -55,7 +55,10 @@ final class Story {
 
   /// Writes an object three seconds after the last one, so that each is a change of its own.
   @discardableResult
-  func write(_ key: String, _ value: JSONValue?, by user: String = "alice", cause: Revision = 0)
+  func write(
+    _ key: String, _ value: JSONValue?, by user: String = "alice", cause: Revision = 0,
+    subresource: String = ""
+  )
     async throws -> Revision
   {
     var value = value
@@ -63,7 +66,9 @@ final class Story {
     value?.meta.namespace = Subject(Key(key))?.namespace ?? ""
     seconds += user == "alice" ? 3 : 1
     return try await history.commit(
-      key, value, by: Provenance(user: user, verb: "update", cause: cause), at: seconds * 1_000)
+      key, value,
+      by: Provenance(user: user, verb: "update", subresource: subresource, cause: cause),
+      at: seconds * 1_000)
   }
 
   @discardableResult

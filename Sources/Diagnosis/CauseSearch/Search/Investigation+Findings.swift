@@ -88,9 +88,16 @@ extension Investigation {
       checks.limits.insert("The history begins at revision \(checks.oldest).")
       return Candidate(unexplained: finding, "the oldest retained state has it already")
     }
-    let trace = try await trace(of: first.event.version)
-    var root: Change? = first
-    if trace?.externalChange?.event.revision != first.event.revision {
+    // A binding follows whatever last made room on the node, but it is the pod that takes the room.
+    let creation =
+      first.event.provenance.subresource == "binding" && !first.event.isExternal
+      ? try await checks.source.lastChange(
+        of: first.event.key, notAfter: first.event.createRevision)
+      : nil
+    let traced = creation ?? first
+    let trace = try await trace(of: traced.event.version)
+    var root: Change? = traced
+    if trace?.externalChange?.event.revision != traced.event.revision {
       var write = trace?.externalChange?.event
       // The recorded causes end where the API server empties a deleted CRD.
       if write == nil, let last = trace?.links.last?.change?.event, last.isDeletion {
@@ -114,7 +121,7 @@ extension Investigation {
       (root, isDirect) = (edit, false)
     }
     var found = Candidate(finding, since: root ?? first, onset: first.event.instant)
-    if trace?.externalChange?.event.revision == root?.event.revision { found.write = first.event }
+    if trace?.externalChange?.event.revision == root?.event.revision { found.write = traced.event }
     if !isDirect {
       (found.facts, found.evidence) = (
         [.live], "the check has failed since a write that this change led to"
