@@ -277,6 +277,16 @@ class DiagnosisTests(unittest.TestCase):
         self.assertRegex(text, "Search cut short: It may need Services of other namespaces")
         self.assertNotIn("www", text)
 
+    def test_a_tenant_learns_that_the_nodes_were_not_searched(self):
+        ns = Namespace(self.cluster, "crowded")
+        ns.do(deployment(container={"resources": {"requests": {"cpu": "9000"}}}))
+        until("the pod", lambda: "Unschedulable" in json.dumps(ns.pods("web")))
+        limit = "The nodes, or the pods of other namespaces, could not be read"
+        tenant = ns.tenant("view", "taffrail:history-reader")
+        self.assertIn(limit, ns.taffrail(f"why deploy/web --kubeconfig {tenant}"))
+        self.assertNotIn(limit, ns.taffrail("why deploy/web"))
+        ns.do("delete deploy/web")
+
     def test_the_time_of_the_trouble_selects_the_suspects(self):
         ns = self.shop("since")
         ns.do("set env deploy/web MODE=a")

@@ -117,6 +117,10 @@ final class PastChecks {
       .filter { selection.contains($0.key) }.sorted { $0.key < $1.key }
   }
 
+  func canList(_ collections: Set<Subject>) async throws -> Bool {
+    try await collections.allSatisfy(coverage(of: collections).includes)
+  }
+
   private func time(of revision: Revision) async throws -> UInt64 {
     if let known = times[revision] { return known }
     let moment = try await source.moment(.revision(revision))

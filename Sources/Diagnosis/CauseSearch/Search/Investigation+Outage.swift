@@ -36,6 +36,9 @@ extension Investigation {
     found += try await infrastructure(comparison, blamesClaims: !movesVolumes)
     found += firstStart(comparison, inputs)
     let obstacle = outage.failing.pod.condition("PodScheduled")?.message ?? ""
+    if !obstacle.isEmpty, try await !checks.canList([Subject(.nodes), Subject(.pods)]) {
+      checks.limits.insert("The nodes, or the pods of other namespaces, could not be read.")
+    }
     // The scheduler's words for a place that other pods have taken.
     if ["Insufficient", "Too many pods", "anti-affinity", "free ports"].contains(
       where: obstacle.contains),

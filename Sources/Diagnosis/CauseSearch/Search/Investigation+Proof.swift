@@ -97,6 +97,10 @@ extension Investigation {
       return Candidate(unexplained: finding, "the repair of another fault revealed it")
     }
     guard standing.contains(root) else { return nil }
+    // No edit shows that an object has gone with its namespace, or that a pod was deleted.
+    if root.event.previousRevision == 0, try await checks.objects([root.event.subject]).isEmpty {
+      return nil
+    }
     // An edit cannot be undone while its object is gone.
     let last = standing.first { $0.event.key == root.event.key } ?? root
     return last.event.isDeletion && last != root
