@@ -177,7 +177,7 @@ public struct Scheduler: Sendable {
       reason: "FailedScheduling", message: attempt.message, action: "Scheduling")
     await release(attempt.returned)
     guard let preemption = attempt.preemption else { return }
-    let cause = WriteCause(revision: attempt.cause, reason: "preempted by pod \(pod.key)")
+    let cause = WriteCause(revision: attempt.cause, reason: "preempted by pod \(pod.uid)")
     await WriteContext.with(cause) { await evict(preemption, for: pod) }
   }
 

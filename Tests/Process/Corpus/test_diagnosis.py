@@ -287,6 +287,21 @@ class DiagnosisTests(unittest.TestCase):
         self.assertNotIn(limit, ns.taffrail("why deploy/web"))
         ns.do("delete deploy/web")
 
+    def test_a_tenant_does_not_learn_the_name_of_a_preemptor(self):
+        ns, other = Namespace(self.cluster, "preempted"), Namespace(self.cluster, "neighbor")
+        place = {"nodeSelector": {"kubernetes.io/hostname": self.cluster.nodes()[0]}}
+        port = {"ports": [{"containerPort": 8080, "hostPort": 8080}]}
+        ns.do(deployment(container=port, **place))
+        ns.settle()
+        other.do(
+            "create priorityclass NS --value 1", deployment("rival", container=port, priorityClassName="NS", **place)
+        )
+        other.settle()
+        text = ns.taffrail(f"log list pods -o json --kubeconfig {ns.tenant('view', 'taffrail:history-reader')}")
+        self.assertIn(f"preempted by pod {other.pods('rival')[0]['metadata']['uid']}", text)
+        self.assertNotRegex(text, "rival|neighbor")
+        other.do("delete deploy/rival priorityclass/NS")
+
     def test_the_time_of_the_trouble_selects_the_suspects(self):
         ns = self.shop("since")
         ns.do("set env deploy/web MODE=a")
