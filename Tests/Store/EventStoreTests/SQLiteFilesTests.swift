@@ -150,8 +150,9 @@ import Testing
       put.bind(1, Int64(id))
       put.bind(2, Int64(1 << 20))
       try put.run()
-      if connection.loggedPages < loggedPages { beganAnew.append(id) }
-      loggedPages = connection.loggedPages
+      let pages = try #require(connection.checkpoints).loggedPages
+      if pages < loggedPages { beganAnew.append(id) }
+      loggedPages = pages
       try connection.checkpointIfDue()
     }
     #expect(beganAnew == [10, 30, 50])

@@ -101,8 +101,8 @@ public final class Projection {
     try connection.execute(
       """
       PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA temp_store = MEMORY;
-      PRAGMA journal_size_limit = \(2 * writeAheadLogBytes); PRAGMA cache_size = -4096;
-      PRAGMA secure_delete = FAST;
+      PRAGMA journal_size_limit = \(CheckpointSchedule.tolerated(writeAheadLogBytes));
+      PRAGMA cache_size = -4096; PRAGMA secure_delete = FAST;
       """)
     connection.growthBytes = max(64 << 10, writeAheadLogBytes / 64)
     let pages = max(1, writeAheadLogBytes / Self.pageBytes)

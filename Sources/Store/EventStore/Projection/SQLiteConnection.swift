@@ -9,12 +9,8 @@ final class SQLiteConnection {
 
   let path: String
   let handle: OpaquePointer
-  /// Pages in the write-ahead log after the last commit, and from how many on it is worked into the
-  /// database; 0: that is SQLite's business.
-  var loggedPages = 0
-  var checkpointPages = 0
-  /// The same for the next time.
-  var dueAtPages = 0
+  /// Nil leaves the checkpoints to SQLite.
+  var checkpoints: CheckpointSchedule?
   /// On a disk that may become full the database's file has space for all that was committed, and grows by
   /// so much; 0: it grows once the write-ahead log is worked in.
   var growthBytes = 0
