@@ -715,8 +715,8 @@ let testTargets: [Target] = [
   tests(
     "Diagnosis/ClusterRecorderTests",
     [
-      "ClusterChecks", "ClusterReader", "ClusterRecorder", "FindingAlerts", "JSONDocument",
-      "Keyspace", "KubernetesCore", "LogHistory", "LogTools", "RecordedLog",
+      "ClusterChecks", "ClusterReader", "ClusterRecorder", "EventStore", "FindingAlerts",
+      "JSONDocument", "Keyspace", "KubernetesCore", "LogHistory", "LogTools", "RecordedLog",
     ]),
   tests("Diagnosis/CommandSandboxTests", ["ChildProcesses", "CommandSandbox", "TestSupport"]),
   tests(

@@ -149,14 +149,17 @@ public struct FindingFollower {
 
   /// Follows the history to its end, or until `deadline`.
   ///
-  /// - Parameter now: Unix milliseconds.
+  /// - Parameters:
+  ///   - end: The last revision to follow, if the history has later ones.
+  ///   - now: Unix milliseconds.
   /// - Returns: Whether it has reached the end.
   @discardableResult
   public mutating func advance(
-    in source: any LogSource, now: Int64, deadline: ContinuousClock.Instant? = nil
+    in source: any LogSource, through end: Revision = .max, now: Int64,
+    deadline: ContinuousClock.Instant? = nil
   ) async throws -> Bool {
     let latest = try await source.moment(.latest)
-    let present = Incident.Moment(revision: latest.revision, time: now)
+    let present = Incident.Moment(revision: min(end, latest.revision), time: now)
     while true {
       let from = try await prepare(toward: present, retained: latest.retained, in: source)
       guard from.revision < present.revision else { break }
@@ -173,6 +176,23 @@ public struct FindingFollower {
     replayTime = .zero
     judge([], at: present, clock: now)
     return true
+  }
+
+  /// Follows a history to its present end, and meanwhile replaces the view of a recording by new ones.
+  /// An old view keeps the recorder's write-ahead log growing.
+  ///
+  /// - Parameter lifetime: The time after which a view is replaced.
+  mutating func advance(
+    renewing source: inout any LogSource, every lifetime: Duration, now: Int64
+  ) async throws {
+    guard source.recording != nil else {
+      try await advance(in: source, now: now)
+      return
+    }
+    let end = try await source.moment(.latest).revision
+    while try await !advance(in: source, through: end, now: now, deadline: .now + lifetime) {
+      source = try await source.recording?.reopened() ?? source
+    }
   }
 
   /// Reads the state if the changes cannot keep it up to date, and returns its moment.

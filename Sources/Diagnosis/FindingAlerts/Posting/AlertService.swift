@@ -39,6 +39,8 @@ public final class AlertService: Sendable {
 
   private static let stallLimit: Duration = .seconds(300)
   private static let saveInterval: Duration = .seconds(60)
+  /// Two must fit into the time for which a recorder waits for its readers.
+  private static let viewLifetime: Duration = .milliseconds(250)
 
   private let settings: Settings
   private let options: FindingFollower.Options
@@ -132,13 +134,14 @@ public final class AlertService: Sendable {
       )
       let causes = follower.open.map(\.explanation)
       do {
-        let source = try await open()
+        var source = try await open()
         let lines = try await source.recording?.notices() ?? []
         for line in lines where notices?.contains(line) == false { note(line) }
         notices = lines
         if let gap = source.recording?.interruption { throw LogToolError(gap.cause) }
         if isSaveDue || outage != nil { cluster = try await clusterUID(in: source) }
-        try await follower.advance(in: source, now: Timestamp.now.milliseconds)
+        try await follower.advance(
+          renewing: &source, every: Self.viewLifetime, now: Timestamp.now.milliseconds)
         if outage.take()?.isReported == true { alerts.append(Alert(state: .resumed)) }
         alerts += follower.messages(in: source, now: Timestamp.now.milliseconds)
       } catch {
