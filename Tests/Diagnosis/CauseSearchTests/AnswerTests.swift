@@ -67,6 +67,22 @@ struct AnswerTests {
     #expect(queries.count == 1)
   }
 
+  @Test func aChainOfCausesMayEndAtAWriteThatCompactionHasKept() async throws {
+    try await Story.run { story in
+      try await story.release("web")
+      let pod = try await story.start("web")
+      try await story.expose("web")
+      let old = try await story.write("configmaps/b/plan", [:])
+      try await story.compact(to: story.write("configmaps/b/meanwhile", [:]))
+      let deletion = try await story.write(
+        pod, nil, by: "system:kube-controller-manager", cause: old)
+      try await story.publish("web", isReady: false, cause: deletion)
+      let answer = try await story.why(of: "services").answer
+      #expect(answer.failure?.contains("no ready endpoints") == true, "\(answer.text)")
+      #expect(answer.change?.event.revision != old, "\(answer.text)")
+    }
+  }
+
   @Test func aSettingThatWasPutBackIsNoDifference() async throws {
     try await Story.run { story in
       try await story.set("configmaps", ["pool": "5"])

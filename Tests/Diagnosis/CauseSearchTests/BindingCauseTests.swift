@@ -32,6 +32,16 @@ struct BindingCauseTests {
     }
   }
 
+  @Test func whatMadeTheRoomIsNotBlamedOnceThePodsCreationIsCompacted() async throws {
+    try await Story.run { story in
+      let creation = try await crowd(story)
+      try await story.compact(to: creation + 1)
+      let answer = try await story.why().answer
+      #expect(answer.failure?.contains("Insufficient cpu") == true)
+      #expect(answer.change?.event.key != Key("namespaces//b"), "\(answer.text)")
+    }
+  }
+
   /// Binds a pod on the only node after an unrelated deletion there, and returns its creation.
   private func crowd(_ story: Story) async throws -> Revision {
     let status: JSONValue = [
@@ -45,6 +55,7 @@ struct BindingCauseTests {
       "deployments.apps/a/web", ["kind": "Deployment", "spec": ["template": ["spec": Self.spec]]])
     var rival = CoreV1.Pod(["kind": "Pod", "spec": Self.spec])
     let creation = try await story.write("pods/a/rival", rival.json)
+    try await story.write("configmaps/b/meanwhile", [:])
     let unrelated = try await story.write("namespaces//b", nil)
     let room = try await story.write(
       "pods/b/other", nil, by: "system:kube-controller-manager", cause: unrelated)

@@ -5,6 +5,7 @@ import KubernetesCore
 import LogHistory
 import StoreHistory
 import Synchronization
+import Testing
 
 @testable import CauseSearch
 @testable import HistoryFixtures
@@ -37,6 +38,8 @@ final class Story {
   private var releases: [String: (revision: Revision, template: CoreV1.PodTemplateSpec)] = [:]
   private var pods: [String: CoreV1.Pod] = [:]
 
+  private var lastQuestion: ((Story) async throws -> Diagnosis)?
+
   private init(_ history: TestHistory) { self.history = history }
 
   static func run<Value>(_ body: (Story) async throws -> Value) async throws -> Value {
@@ -44,7 +47,21 @@ final class Story {
       let story = Story(history)
       try await story.write("namespaces//a", [:])
       try await story.write("serviceaccounts/a/default", [:])
-      return try await body(story)
+      let value = try await body(story)
+      try await story.repeatLastQuestionWhileCompacting()
+      return value
+    }
+  }
+
+  /// Requires an answer wherever the history begins.
+  private func repeatLastQuestionWhileCompacting() async throws {
+    guard let ask = lastQuestion else { return }
+    let retained = try await history.source().moment(.latest).retained
+    for revision in stride(
+      from: retained.lowerBound + 1, through: retained.upperBound, by: 1 + retained.count / 40)
+    {
+      try await compact(to: revision)
+      await #expect(throws: Never.self, "compacted to \(revision)") { try await ask(self) }
     }
   }
 
@@ -52,6 +69,14 @@ final class Story {
   var now: UInt64 { TestHistory.epoch - 86_400_000 + seconds * 1_000 }
 
   func wait(_ span: UInt64) { seconds += span }
+
+  /// Compacts the history before a revision, and waits until its readers see that.
+  func compact(to revision: Revision) async throws {
+    _ = try await history.replica.compact(to: revision, timeMilliseconds: now)
+    while try await history.source().moment(.latest).retained.lowerBound < revision {
+      await Task.yield()
+    }
+  }
 
   /// Writes an object three seconds after the last one, so that each is a change of its own.
   @discardableResult
@@ -179,6 +204,7 @@ final class Story {
   )
     async throws -> Diagnosis
   {
+    lastQuestion = { try await $0.why(name, of: resource, log: log, since: since) }
     let store = CountingStore(ReplicaHistory(history.replica))
     var question = Question()
     question.secrets = StoreLogSource(store: store, access: UnrestrictedAccess(showsSecrets: true))

@@ -65,6 +65,15 @@ extension LogSource {
     }
   }
 
+  /// Returns nil for a revision that is compacted, although its write may be an object's last.
+  func retainedChange(of key: Key, notAfter revision: Revision) async throws -> Change? {
+    do { return try await lastChange(of: key, notAfter: revision) } catch let error as LogToolError
+      where error.kind == .compacted
+    {
+      return nil
+    }
+  }
+
   /// Splits a selection into parts that each have one authorization and a short URL.
   private func requests(for selection: KeySelection) -> [(namespace: String?, KeySelection)] {
     let all = selection.keys.map { ($0, false) } + selection.prefixes.map { ($0, true) }

@@ -49,7 +49,7 @@ extension LogSource {
       Subject(resource: definitions, namespace: "", name: object.resource),
       Subject(.namespaces, name: object.namespace),
     ] where !container.name.isEmpty {
-      guard let last = try await lastChange(of: container.key, notAfter: removal.revision),
+      guard let last = try await retainedChange(of: container.key, notAfter: removal.revision),
         last.event.object?.meta.isBeingDeleted == true || last.event.revision == removal.revision,
         let request = try await deletionRequest(before: last.event)
       else { continue }

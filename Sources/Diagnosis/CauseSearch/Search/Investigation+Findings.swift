@@ -89,13 +89,14 @@ extension Investigation {
       return Candidate(unexplained: finding, "the oldest retained state has it already")
     }
     // A binding follows whatever last made room on the node, but it is the pod that takes the room.
+    let isBinding = first.event.provenance.subresource == "binding" && !first.event.isExternal
     let creation =
-      first.event.provenance.subresource == "binding" && !first.event.isExternal
-      ? try await checks.source.lastChange(
+      isBinding
+      ? try await checks.source.retainedChange(
         of: first.event.key, notAfter: first.event.createRevision)
       : nil
     let traced = creation ?? first
-    let trace = try await trace(of: traced.event.version)
+    let trace = isBinding && creation == nil ? nil : try await trace(of: traced.event.version)
     var root: Change? = traced
     if trace?.externalChange?.event.revision != traced.event.revision {
       var write = trace?.externalChange?.event
@@ -105,7 +106,7 @@ extension Investigation {
       }
       root = nil
       if let write {
-        root = try await checks.source.lastChange(of: write.key, notAfter: write.revision)
+        root = try await checks.source.retainedChange(of: write.key, notAfter: write.revision)
       }
     }
     var isDirect = trace?.passesPodStatus == false && !finding.kind.has(.repeatsStatus)
