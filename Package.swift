@@ -716,7 +716,8 @@ let testTargets: [Target] = [
     "Diagnosis/ClusterRecorderTests",
     [
       "ClusterChecks", "ClusterReader", "ClusterRecorder", "EventStore", "FindingAlerts",
-      "JSONDocument", "Keyspace", "KubernetesCore", "LogHistory", "LogTools", "RecordedLog",
+      "JSONDocument", "Keyspace", "KubernetesCore", "LogHistory", "LogTools", "PastCluster",
+      "RecordedLog",
     ]),
   tests("Diagnosis/CommandSandboxTests", ["ChildProcesses", "CommandSandbox", "TestSupport"]),
   tests(

@@ -3,6 +3,7 @@ import EventStore
 import Foundation
 import Keyspace
 import LogHistory
+import PastCluster
 import RecordedLog
 import Testing
 
@@ -10,27 +11,39 @@ import Testing
 @testable import FindingAlerts
 
 struct RecordingViewTests {
-  /// Commits a value that is a minute later than the last one, and waits until it is readable.
+  /// Commits a value or a deletion a minute after the last one, and waits until it is readable.
   @discardableResult
-  private func write(_ key: Key, _ value: [UInt8], to replica: Replica) async throws -> Revision {
+  private func write(_ key: Key, _ value: [UInt8]?, to replica: Replica) async throws -> Revision {
     let revision = replica.current().revision + 1
     _ = try await replica.commit(
       Transaction(
-        mutations: [.put(key: key, value: value, revisionOffset: nil)],
+        mutations: [
+          value.map { .put(key: key, value: $0, revisionOffset: nil) } ?? .delete(key: key)
+        ],
         provenance: Provenance(user: "alice", verb: "update"), timeMilliseconds: revision * 60_000))
     _ = try await replica.historyReader()
     return revision
   }
 
-  @Test func aLongReplayRenewsItsViewAndKeepsItsEnd() async throws {
+  /// Runs `body` on a running recording that holds only the record of its source.
+  private func withRecording(
+    _ body: (RecordingFiles, Replica, RecordedCluster) async throws -> Void
+  ) async throws {
     let path = NSTemporaryDirectory() + "recording-\(UUID().uuidString)"
     defer { try? FileManager.default.removeItem(atPath: path) }
     let directory = try await RecordingDirectory(Recorder.Options(directory: path))
-    let (files, replica) = (directory.files, directory.replica)
     await #expect(throws: Never.self) {
       var cluster = RecordedCluster()
-      (cluster.gitVersion, cluster.minor, cluster.served) = ("v1.34.0", 34, ["/v1/configmaps"])
-      try await write(RecordedCluster.key, cluster.stored(), to: replica)
+      (cluster.gitVersion, cluster.minor) = ("v1.34.0", 34)
+      cluster.served = ["/v1/configmaps", "apps/v1/deployments"]
+      try await write(RecordedCluster.key, cluster.stored(), to: directory.replica)
+      try await body(directory.files, directory.replica, cluster)
+    }
+    await directory.replica.shutdown()
+  }
+
+  @Test func aLongReplayRenewsItsViewAndKeepsItsEnd() async throws {
+    try await withRecording { files, replica, _ in
       var follower = FindingFollower(FindingFollower.Options(namespace: nil, gate: FindingGate()))
       try await follower.advance(in: Recording.open(files, showsSecrets: false), now: 60_000)
       let (key, value) = (Key("configmaps/a/settings"), Array("{}".utf8))
@@ -42,6 +55,31 @@ struct RecordingViewTests {
       #expect(follower.completeSince == 60_000)
       #expect(try await source.moment(.latest).revision == later)
     }
-    await replica.shutdown()
+  }
+
+  @Test(arguments: [
+    ("configmaps", false), ("deployments.apps", false), ("old.example.com", false),
+    ("new.example.com", false), ("emptied.example.com", true), ("unused.example.com", true),
+  ])
+  func onlyTheLossOfAnEmptyCustomResourceWaits(resource: String, waits: Bool) async throws {
+    try await withRecording { files, replica, recorded in
+      let value = Array("{}".utf8)
+      try await write(Key("old.example.com/a/b"), value, to: replica)
+      let start = try await write(Key("emptied.example.com/a/b"), value, to: replica)
+      let before = try await Recording.open(files, showsSecrets: false)
+      let state = try await PastState(reading: before, at: start, namespace: nil)
+      var view = try await SourceView(of: state, scope: nil, in: before)
+      try await write(Key("new.example.com/a/b"), value, to: replica)
+      try await write(Key("emptied.example.com/a/b"), nil, to: replica)
+      var cluster = recorded
+      cluster.setError("status 404", of: resource, in: nil)
+      let loss = try await write(RecordedCluster.key, cluster.stored(), to: replica)
+      let after = try await before.reopened()
+      for event in try await after.nextWrites(after: start, through: loss).events {
+        _ = view.value(of: event)
+      }
+      #expect(try await view.isUnchanged(at: loss, in: after, checksPermissions: false) == waits)
+      #expect(try await !view.isUnchanged(at: loss, in: after, checksPermissions: true))
+    }
   }
 }
