@@ -80,6 +80,7 @@ struct AnswerTests {
       let answer = try await story.why(of: "services").answer
       #expect(answer.failure?.contains("no ready endpoints") == true, "\(answer.text)")
       #expect(answer.change?.event.revision != old, "\(answer.text)")
+      #expect(answer.limits.contains("The history begins at revision \(old + 1)."))
     }
   }
 

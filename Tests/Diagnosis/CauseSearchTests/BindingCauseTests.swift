@@ -39,6 +39,7 @@ struct BindingCauseTests {
       let answer = try await story.why().answer
       #expect(answer.failure?.contains("Insufficient cpu") == true)
       #expect(answer.change?.event.key != Key("namespaces//b"), "\(answer.text)")
+      #expect(answer.limits.contains("The history begins at revision \(creation + 1)."))
     }
   }
 

@@ -58,6 +58,9 @@ final class PastChecks {
 
   var present: State { State(revision: now.revision) }
 
+  /// Records that a search needed a write that is compacted.
+  func noteStartOfHistory() { limits.insert("The history begins at revision \(oldest).") }
+
   /// Returns the findings about some objects; with `base`, those that this state did not have.
   func findings(of subjects: [Subject], since base: State? = nil) async throws -> [Finding] {
     try await run(in: [present] + (base.map { [$0] } ?? []), reading: reads.union(subjects)) {

@@ -85,7 +85,7 @@ extension Investigation {
         return Candidate(
           unexplained: finding, "it began as time passed, with no write to what the check reads")
       }
-      checks.limits.insert("The history begins at revision \(checks.oldest).")
+      checks.noteStartOfHistory()
       return Candidate(unexplained: finding, "the oldest retained state has it already")
     }
     // A binding follows whatever last made room on the node, but it is the pod that takes the room.
@@ -98,6 +98,7 @@ extension Investigation {
     let traced = creation ?? first
     let trace = isBinding && creation == nil ? nil : try await trace(of: traced.event.version)
     var root: Change? = traced
+    var isCompacted = isBinding && creation == nil || trace?.links.last?.content == .compacted
     if trace?.externalChange?.event.revision != traced.event.revision {
       var write = trace?.externalChange?.event
       // The recorded causes end where the API server empties a deleted CRD.
@@ -107,6 +108,7 @@ extension Investigation {
       root = nil
       if let write {
         root = try await checks.source.retainedChange(of: write.key, notAfter: write.revision)
+        isCompacted = root == nil
       }
     }
     var isDirect = trace?.passesPodStatus == false && !finding.kind.has(.repeatsStatus)
@@ -135,6 +137,9 @@ extension Investigation {
       root == nil || finding.kind.has(.repeatsStatus) && root?.event.isDeletion == false
     {
       result = try await lastEdit(before: finding, onset: first.event.instant)
+    }
+    if root == nil, isCompacted, result?.facts.contains(.undoClears) != true {
+      checks.noteStartOfHistory()
     }
     found =
       result ?? Candidate(unexplained: finding, "the change that it began with has been undone")

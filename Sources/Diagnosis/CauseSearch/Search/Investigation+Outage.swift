@@ -72,7 +72,7 @@ extension Investigation {
     }
     guard let write = inputs.template.first(where: { $0.event.revision == creation })?.event else {
       if creation <= checks.oldest {
-        checks.limits.insert("The history begins at revision \(checks.oldest).")
+        checks.noteStartOfHistory()
       }
       return []
     }
