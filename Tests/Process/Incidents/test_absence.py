@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import signal
 import sys
 import time
 import unittest
@@ -66,6 +67,26 @@ class AbsenceTests(unittest.TestCase):
         until("the site", lambda: ns.endpoints("blog"))
         ns.do("delete namespace NS --wait=false")
         self.assertEqual(self.hook.first("notice", "no longer serves blog")["change"]["object"], "namespaces/sites")
+
+    def test_the_end_of_an_interruption_is_posted_after_a_restart(self):
+        def start(command, greeting):
+            process = self.cluster.start("taffrail", *command.split())
+            self.addCleanup(process.stop)
+            process.printed(greeting)
+            return process
+
+        hook, record = Webhook(self), "record -n default --data interrupted"
+        follow = f"check -n default --follow --for 3s --data interrupted --state state.json --webhook {hook.url}"
+        recorder = start(record, "Recording")
+        follower = start(follow, "(?m)^Checking")
+        recorder.stop(signal.SIGTERM)
+        hook.first("interrupted")
+        follower.stop(signal.SIGKILL)
+        start(record, "Recording")
+        start(follow, "(?m)^Checking")
+        hook.first("resumed")
+        state = pathlib.Path(self.cluster.directory, "state.json")
+        self.assertNotIn("interrupted", json.loads(state.read_text()))
 
     def test_an_ending_says_whether_it_recovered(self):
         ns, names = Namespace(self.cluster, "endings"), ("healed", "deleted", "accepted")

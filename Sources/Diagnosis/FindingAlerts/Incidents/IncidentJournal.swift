@@ -24,6 +24,8 @@ public struct IncidentJournal: Sendable, Equatable, Codable {
   var unsent: [String] = []
   /// The number of dropped messages of which the webhook has had no notice.
   var missed: Int?
+  /// Set from the message of an interruption until that of its end.
+  var interrupted: Bool?
   var alertmanager: AlertmanagerLedger?
 
   public init() {}

@@ -125,6 +125,7 @@ public final class AlertService: Sendable {
     follower.interest.includesPresent = !settings.alertmanagers.isEmpty
     var (notices, saved): ([String]?, ContinuousClock.Instant?)
     var outage: (since: ContinuousClock.Instant, isReported: Bool)?
+    if store.journal.interrupted == true { outage = (.now, true) }
     while true {
       var alerts: [Alert] = []
       var cluster: String?
@@ -148,7 +149,7 @@ public final class AlertService: Sendable {
         try Task.checkCancellation()
         alerts += follower.messages(in: nil, now: Timestamp.now.milliseconds)
         let (since, wasReported) = outage ?? (.now, false)
-        let isDue = .now - since >= .milliseconds(options.patience.fault)
+        let isDue = wasReported || .now - since >= .milliseconds(options.patience.fault)
         if isDue, !wasReported { alerts.append(Alert(state: .interrupted, detail: "\(error)")) }
         outage = (since, isDue)
       }
@@ -223,11 +224,14 @@ public final class AlertService: Sendable {
     for (alert, body) in zip(alerts, bodies) where alert.state == .resumed {
       status.withLock { $0.resumptionBody = body }
     }
+    let isInterrupted = status.withLock(\.isInterrupted)
     var dropped = 0
     store.update { journal in
       (journal.open, journal.closed) = (follower.open, follower.closed)
       journal.position = follower.resumption
       journal.unsent += bodies
+      // A server ends its own interruption when it stops, too late to tell its successor.
+      journal.interrupted = isInterrupted && !settings.hasSuccessor ? true : nil
       guard !settings.alertmanagers.isEmpty else {
         journal.alertmanager = nil
         return
