@@ -36,7 +36,7 @@ public struct Consequences: Sendable {
     writes = changes.plannedWrites
     notSimulated = outcome.notSimulated
     unreadable = outcome.unreadable
-    forbidden = unreadable.filter { outcome.foreign?.unavailable.contains($0) != true }
+    forbidden = unreadable.filter { !outcome.failedLists.contains($0) }
   }
 
   public var verdict: Verdict {

@@ -129,7 +129,7 @@ public struct Fork: Sendable {
     return ForkOutcome(
       before: ForkSnapshot(seed.store.base), after: gaps.after, writes: gaps.writes,
       denials: recorder.denials, notSimulated: gaps.phrases, coverage: seed.checkedCoverage,
-      webhookCalls: recorder.webhookCalls, foreign: seed.foreign)
+      webhookCalls: recorder.webhookCalls, foreign: seed.foreign, failedLists: seed.failedLists)
   }
 
   /// Returns the history so far, which starts at the copied state.

@@ -114,6 +114,8 @@ public struct ForkOutcome: Sendable {
   public var listedByClient: Set<String> = []
   /// Set if the cluster does not run Taffrail.
   public var foreign: ForeignCluster?
+  /// Those of `unreadable` that no permission would make readable.
+  public var failedLists: Set<String>
 
   /// The storage names of the resources that the caller may not list everywhere.
   public var unreadable: [String] {
@@ -126,7 +128,8 @@ public struct ForkOutcome: Sendable {
   public init(
     before: ForkSnapshot, after: ForkSnapshot, writes: [Event], denials: [ForkDenial] = [],
     notSimulated: [String] = [], coverage: Coverage = Coverage(),
-    webhookCalls: Set<WebhookCall> = [], foreign: ForeignCluster? = nil
+    webhookCalls: Set<WebhookCall> = [], foreign: ForeignCluster? = nil,
+    failedLists: Set<String> = []
   ) {
     self.before = before
     self.after = after
@@ -136,6 +139,7 @@ public struct ForkOutcome: Sendable {
     self.coverage = coverage
     self.webhookCalls = webhookCalls
     self.foreign = foreign
+    self.failedLists = failedLists
   }
 
   private func checked(_ snapshot: ForkSnapshot) -> ClusterState {

@@ -25,6 +25,7 @@ struct ForkSeed: Sendable {
   /// Nil if the cluster keeps its settings in a file, or the caller may not read them.
   let cluster: ClusterSettings?
   let foreign: ForeignCluster?
+  let failedLists: Set<String>
   let serviceRanges: IPRanges?
   /// The CA bundle that namespaces get.
   let rootCertificate: String
@@ -36,7 +37,7 @@ struct ForkSeed: Sendable {
       entries: state.entries.map(Self.withoutFailures) + DerivedEntries(state: state).all,
       revision: state.revision)
     let base = ForkSnapshot(store.base)
-    foreign = state.foreign
+    (foreign, failedLists) = (state.foreign, state.failedLists)
     visibility = ForkVisibility(state.coverage, base: base)
     checkedCoverage = state.checkedCoverage
     func text(_ namespace: String, _ name: String, _ key: String) -> String? {

@@ -46,11 +46,10 @@ public struct CheckReport: Sendable {
     let needed = namespace.map { Checks.faults(ofServicesUsedBy: $0, in: checked) } ?? []
     findings = (shown + needed + state.losses).sorted(by: Finding.isOrdered)
     revision = state.revision
-    let hasFailedLists = state.foreign?.unavailable.isEmpty == false
     unreadableCause =
       state.gaps != nil
       ? "they are not recorded"
-      : hasFailedLists ? "they could not be read" : "you may not read them"
+      : state.failedLists.isEmpty ? "you may not read them" : "they could not be read"
     hasHistory = state.foreign == nil || state.gaps != nil
     (historyFlags, gaps, isStale) = (state.historyFlags, state.gaps, state.isStale)
   }

@@ -7,7 +7,7 @@ public struct CheckedScope: Sendable {
 
   public init(_ state: PastState) {
     coverage = state.coverage
-    failedLists = state.foreign?.unavailable ?? []
+    failedLists = state.failedLists
   }
 
   /// Whether the absence of an earlier finding means that its fault has ended.

@@ -8,7 +8,7 @@ extension PastState {
   public var checked: ClusterState {
     var state = ClusterState(entries: entries, coverage: checkedCoverage, time: time ?? .now)
     state.isForeign = foreign != nil
-    state.failedLists = foreign?.unavailable ?? []
+    state.failedLists = failedLists
     return state
   }
 

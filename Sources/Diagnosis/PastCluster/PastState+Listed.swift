@@ -11,9 +11,8 @@ extension PastState {
     self.init(
       revision: cluster.revision, withheldResources: withheld.map(\.resource),
       namespace: cluster.namespace)
-    foreign = ForeignCluster(
-      version: cluster.version, served: cluster.served,
-      unavailable: Set(withheld.filter { $0.cause != .forbidden }.map(\.resource)))
+    foreign = ForeignCluster(version: cluster.version, served: cluster.served)
+    failedLists = Set(withheld.filter { $0.cause != .forbidden }.map(\.resource))
     for entry in cluster.entries + cluster.outlines {
       add(entry, redacts: !showsSecrets && entry.key.hasPrefix(SecretCipher.prefix))
     }

@@ -13,6 +13,8 @@ public struct PastState: Sendable {
   public var time: Timestamp?
   /// Set if the state comes from a cluster that does not run Taffrail.
   public package(set) var foreign: ForeignCluster?
+  /// The withheld resources that no permission would make readable.
+  package internal(set) var failedLists: Set<String> = []
   /// The gaps of the recording from which the state comes; nil for other sources.
   package private(set) var gaps: [RecordingGap]?
   /// Whether the requested time is in one of them, so that the state is an older one.
@@ -57,7 +59,8 @@ public struct PastState: Sendable {
     let namespace = namespace ?? source.restrictedNamespace
     let page = try await source.allObjects(ObjectQuery(revision: revision, namespace: namespace))
     self.init(revision: revision, withheldResources: page.withheldResources, namespace: namespace)
-    foreign = try await source.recording?.cluster(at: revision).foreign
+    let recorded = try await source.recording?.cluster(at: revision)
+    (foreign, failedLists) = (recorded?.foreign, recorded?.failedLists ?? [])
     gaps = try await source.recording?.gaps()
     historyFlags = source.commandFlags
     let several = namespace == nil ? source.recording?.cluster.namespaces ?? [] : []

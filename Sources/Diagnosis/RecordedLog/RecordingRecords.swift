@@ -87,15 +87,18 @@ package struct RecordedCluster: RecordingRecord {
     withheld[resource] = namespace == nil ? error : errors.compactMap(\.self).max()
   }
 
+  /// The withheld resources that are neither forbidden nor excluded.
+  package var failedLists: Set<String> {
+    Set(withheld.filter { !["", Self.excluded].contains($0.value) }.keys)
+  }
+
   /// Nil if the source runs Taffrail.
   package var foreign: ForeignCluster? {
     let version = ServerVersion(gitVersion: gitVersion, minor: minor)
     guard !version.isTaffrail else { return nil }
     let resources = served.map { $0.components(separatedBy: "/") }.filter { $0.count == 3 }
       .map { GroupVersionResource(group: $0[0], version: $0[1], resource: $0[2]) }
-    return ForeignCluster(
-      version: version, served: Set(resources),
-      unavailable: Set(withheld.filter { !["", Self.excluded].contains($0.value) }.keys))
+    return ForeignCluster(version: version, served: Set(resources))
   }
 }
 

@@ -29,7 +29,7 @@ import Testing
     var state = try await shop().state()
     if isUpstream {
       state.foreign = ForeignCluster(
-        version: ServerVersion(gitVersion: "v1.36.0", minor: 36), served: [], unavailable: [])
+        version: ServerVersion(gitVersion: "v1.36.0", minor: 36), served: [])
     }
     let outcome = try await TestFork.run(state) {
       try await $0.patch(.services, "web", ["spec": ["selector": .null]])

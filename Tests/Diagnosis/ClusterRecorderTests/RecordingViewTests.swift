@@ -57,6 +57,25 @@ struct RecordingViewTests {
     }
   }
 
+  @Test(
+    arguments: ["v1.34.0", "v1.36.0+taffrail"],
+    [("the conversion webhook failed", true), ("", false), (RecordedCluster.excluded, false)])
+  func aFailedListLeavesTheVerdictOpenForEverySource(
+    version: String, omission: (error: String, hasFailed: Bool)
+  ) async throws {
+    try await withRecording { files, replica, recorded in
+      var cluster = recorded
+      cluster.gitVersion = version
+      #expect((cluster.foreign == nil) == version.hasSuffix("taffrail"))
+      cluster.setError(omission.error, of: "nodes", in: nil)
+      let loss = try await write(RecordedCluster.key, cluster.stored(), to: replica)
+      let source = try await Recording.open(files, showsSecrets: false)
+      let state = try await PastState(reading: source, at: loss, namespace: nil)
+      let gap = Checks.findings(in: state.checked).first { $0.subject.resource == "nodes" }
+      #expect(gap?.severity == (omission.hasFailed ? .unknown : .warning))
+    }
+  }
+
   @Test(arguments: [
     ("configmaps", false), ("deployments.apps", false), ("old.example.com", false),
     ("new.example.com", false), ("emptied.example.com", true), ("unused.example.com", true),

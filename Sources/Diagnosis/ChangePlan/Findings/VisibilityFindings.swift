@@ -64,7 +64,7 @@ extension ChangedObjects {
         }
     }.compactMap { resource in
       needs[resource].map { question in
-        let hasFailed = outcome.foreign?.unavailable.contains(resource) == true
+        let hasFailed = outcome.failedLists.contains(resource)
         let isOrdinary = !hasFailed && question == Self.fit && havePrecedent(started)
         return Finding(
           isOrdinary ? .warning : .unknown, .unreadable,
