@@ -12,6 +12,7 @@ import dataclasses
 import functools
 import os
 import pathlib
+import shutil
 import signal
 import sys
 import time
@@ -32,7 +33,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 SAMPLES = 60
 MEMORY_LIMIT_MB = 8000
 RECORDER, ALERTS = "127.0.0.1:9090", "127.0.0.1:9091"
-PROCESSES = [f"server --id {number}" for number in (1, 2, 3)]
+SERVERS = {number: f"https://127.0.0.1:{7442 + number}" for number in (1, 2, 3)}
+PROCESSES = [f"server --id {number}" for number in SERVERS]
 PROCESSES += ["record", "check", "kubelet", "kubelet --hollow", "endpoint", "supervise"]
 
 
@@ -117,6 +119,19 @@ def start_stream_source(api):
     output("kubectl", "cordon", "worker-1")
 
 
+def start_hollow_nodes(testbed):
+    """Connects them to one server.
+
+    Through the endpoint they would change servers whenever their watches expire. A server needs more memory for them
+    than the tolerance allows, so its two thirds would compare different work.
+    """
+    kubeconfig = shutil.copy(testbed.home + "/pki/hollow-nodes.kubeconfig", testbed.directory)
+    config = ("kubectl", "--kubeconfig", kubeconfig, "config")
+    cluster = output(*config, "view", "-o", "jsonpath={.clusters[0].name}")
+    output(*config, "set-cluster", cluster, "--server", SERVERS[2])
+    return Process([testbed.binary, "kubelet", "--hollow", "10", "--kubeconfig", kubeconfig], testbed.out + "/hollow")
+
+
 def run_step(testbed, rounds, step):
     """Returns the number of rounds so far."""
 
@@ -133,7 +148,7 @@ def run_step(testbed, rounds, step):
 
 def soak(testbed, alerts, rounds, table):
     """Returns the failures."""
-    servers = {n: dataclasses.replace(testbed.api, url=f"https://127.0.0.1:{7442 + n}") for n in (1, 2, 3)}
+    servers = {number: dataclasses.replace(testbed.api, url=url) for number, url in SERVERS.items()}
     samples, start, baseline = collections.defaultdict(list), time.monotonic(), None
     # Its TLS handshakes would be most of the driver's CPU time.
     testbed.writer.stopped.set()
@@ -195,6 +210,7 @@ def main():
     with Testbed(options.binary, options.out, configuration=HERE / "cluster.conf", recorder_flags=flags) as testbed:
         follow = f"check -A --follow --state incidents.json --metrics-listen {ALERTS} --data".split()
         with (
+            start_hollow_nodes(testbed),
             Process([options.binary, *follow, testbed.recording], options.out + "/alerts") as alerts,
             open(options.out + "/samples.tsv", "w") as table,
         ):
