@@ -203,6 +203,20 @@ struct AnswerTests {
     }
   }
 
+  @Test(arguments: ["annotations", "labels"])
+  func aHarmlessEditThatTheControllerSawWithTheGuiltyOneIsNotBlamed(field: String) async throws {
+    try await Story.run { story in
+      _ = try await shop(story)
+      var service: JSONValue = ["spec": ["selector": ["app": "database"], "ports": [["port": 80]]]]
+      let guilty = try await story.write("services/a/db", service)
+      service.set("1", at: "metadata", field, "note")
+      let harmless = try await story.write("services/a/db", service, by: "bob")
+      try await story.publish("db", isReady: false, cause: harmless)
+      let answer = try await story.why("db", of: "services").answer
+      #expect(answer.change?.event.revision == guilty && answer.verdict == .likely)
+    }
+  }
+
   @Test func aDependencyThatWasAlreadyBrokenDoesNotExplainANewFailure() async throws {
     try await Story.run { story in
       _ = try await shop(story)

@@ -6,6 +6,8 @@ import LogHistory
 extension Investigation {
   /// The edits that are undone in copies for one finding.
   private static let maximumTrials: Int = 32
+  /// The longest time between two writes of an object that a controller is taken to see as one.
+  private static let coalescingSeconds: Double = 10
 
   func prove(_ loss: PastChecks.Loss) async throws -> Candidate {
     if let known = proofs[loss.finding] { return known }
@@ -93,6 +95,7 @@ extension Investigation {
       return latent
     }
     guard let root else { return found }
+    if let covered = try await coalescedEdit(behind: found, besides: root) { return covered }
     guard all.contains(root) else {
       return Candidate(unexplained: finding, "the repair of another fault revealed it")
     }
@@ -119,6 +122,24 @@ extension Investigation {
     let kept = (edits.filter(isNear) + edits.filter { !isNear($0) }).prefix(Self.maximumTrials)
     let versions = Set(kept.map(\.event.version))
     return edits.filter { versions.contains($0.event.version) }
+  }
+
+  /// Seeks an edit just before `root`. A controller that sees several writes of an object at once
+  /// names only the last as its cause.
+  private func coalescedEdit(behind failure: Candidate, besides root: Change) async throws
+    -> Candidate?
+  {
+    let last = root.event
+    guard last.previousRevision > 0, last.instant < failure.onset ?? last.instant else {
+      return nil
+    }
+    let recent = try await checks.edits(of: [last.subject], in: []).changes.filter {
+      last.instant.seconds(since: $0.event.instant) < Self.coalescingSeconds
+    }
+    guard recent.contains(where: { $0.event.instant < last.instant }) else { return nil }
+    var found = try await earlierEdit(behind: failure, besides: root, among: recent)
+    found?.trigger = nil
+    return found
   }
 
   /// Seeks an edit that no pod has started with.
