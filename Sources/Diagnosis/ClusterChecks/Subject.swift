@@ -53,7 +53,8 @@ public struct Subject: Sendable, Hashable, Comparable, CustomStringConvertible {
   }
 
   package func isOne(of resources: GroupVersionResource...) -> Bool {
-    resources.contains { $0.description == resource }
+    // The prefix saves making most descriptions.
+    resources.contains { resource.hasPrefix($0.resource) && $0.description == resource }
   }
 
   /// The objects of the same resource in the same namespace.

@@ -1,5 +1,6 @@
 import Keyspace
 import LogHistory
+import StoreHistory
 
 extension LogSource {
   /// Returns the next writes with their values, and the revision up to which they are complete.
@@ -8,7 +9,7 @@ extension LogSource {
   package func nextWrites(after start: Revision, through last: Revision) async throws
     -> (events: [LoggedEvent], through: Revision)
   {
-    guard let session = recording?.session else {
+    guard let recording else {
       var query = ChangeQuery(after: start, through: last, includesValues: true)
       query.filter.includesLeaseRenewals = false
       let page = try await changes(query)
@@ -16,10 +17,8 @@ extension LogSource {
     }
     guard start < last else { return ([], last) }
     let end = min(last, start + 250)
-    let scan = EventScan(revisions: start + 1...end, newestFirst: false, limit: Int(Int32.max))
-    let versions = try await session.headers(scan).filter { !$0.isInternal }
-      .map { KeyVersion(key: $0.key, revision: $0.revision) }
-    var events = try await session.events(of: versions).compactMap(\.self)
+    let stored = try await recording.stored.events(in: start + 1...end).filter { !$0.isInternal }
+    var events = try await recording.session.completed(stored).compactMap(\.self)
     for (index, event) in events.enumerated() where event.key.resourceName == "secrets" {
       // The query redacts them.
       guard let change = try await lastChange(of: event.key, notAfter: event.revision) else {

@@ -20,6 +20,8 @@ public struct Recording: Sendable {
   /// The gap that lasts to the present; nil while the recorder follows the source.
   package let interruption: RecordingGap?
   let session: RecordingSession
+  /// The base of `session`, whose events lack their evidence.
+  let stored: ProjectionSession
   let queries: StoreLogSource
   let showsSecrets: Bool
   /// The state of the directory at opening, if no recorder ran.
@@ -41,7 +43,7 @@ public struct Recording: Sendable {
         return Recording(
           files: files, cluster: try RecordedCluster(stored: record.value),
           interruption: interruption(progress, lastWrite: lastWrite, isRunning: isRunning),
-          session: session,
+          session: session, stored: history.session,
           queries: StoreLogSource(
             store: session, access: UnrestrictedAccess(showsSecrets: showsSecrets)),
           showsSecrets: showsSecrets, stoppedAt: isRunning ? nil : progress)
@@ -74,7 +76,7 @@ public struct Recording: Sendable {
   /// The same view, with the Secret values if they were recorded.
   public var showingSecrets: Recording {
     Recording(
-      files: files, cluster: cluster, interruption: interruption, session: session,
+      files: files, cluster: cluster, interruption: interruption, session: session, stored: stored,
       queries: StoreLogSource(store: session, access: UnrestrictedAccess(showsSecrets: true)),
       showsSecrets: true, stoppedAt: stoppedAt)
   }

@@ -68,7 +68,7 @@ package final class RecordingSession: HistorySession, HistoryStore {
     }
   }
 
-  private func completed(_ events: [LoggedEvent?]) async throws -> [LoggedEvent?] {
+  func completed(_ events: [LoggedEvent?]) async throws -> [LoggedEvent?] {
     var events = events
     // In this order each bucket is loaded once.
     for index in events.indices.sorted(by: { events[$0]?.revision ?? 0 < events[$1]?.revision ?? 0 }

@@ -57,6 +57,15 @@ public final class ProjectionSession: HistorySession {
     }
   }
 
+  /// Returns the retained events of some revisions with their values, oldest first.
+  public func events(in revisions: ClosedRange<Revision>) async throws -> [LoggedEvent] {
+    try await read { [self] in
+      let filter = HistoryFilter(
+        fromRevision: revisions.lowerBound, throughRevision: revisions.upperBound)
+      return try reader.events(filter, limit: 0).map(decrypted)
+    }
+  }
+
   public func events(of versions: [KeyVersion]) async throws -> [LoggedEvent?] {
     try await read { [self] in
       try reader.events(of: versions.map { ($0.key, $0.revision) }).map { try $0.map(decrypted) }

@@ -4,23 +4,27 @@ import Foundation
 import Keyspace
 import LogHistory
 import PastCluster
-import RecordedLog
+import Synchronization
 import Testing
 
 @testable import ClusterRecorder
 @testable import FindingAlerts
+@testable import RecordedLog
 
 struct RecordingViewTests {
-  /// Commits a value or a deletion a minute after the last one, and waits until it is readable.
+  /// Commits a value or a deletion, by default a minute after the last one, and waits until it is readable.
   @discardableResult
-  private func write(_ key: Key, _ value: [UInt8]?, to replica: Replica) async throws -> Revision {
+  private func write(_ key: Key, _ value: [UInt8]?, to replica: Replica, at time: UInt64? = nil)
+    async throws -> Revision
+  {
     let revision = replica.current().revision + 1
     _ = try await replica.commit(
       Transaction(
         mutations: [
           value.map { .put(key: key, value: $0, revisionOffset: nil) } ?? .delete(key: key)
         ],
-        provenance: Provenance(user: "alice", verb: "update"), timeMilliseconds: revision * 60_000))
+        provenance: Provenance(user: "alice", verb: "update"),
+        timeMilliseconds: time ?? revision * 60_000))
     _ = try await replica.historyReader()
     return revision
   }
@@ -48,12 +52,49 @@ struct RecordingViewTests {
       try await follower.advance(in: Recording.open(files, showsSecrets: false), now: 60_000)
       let (key, value) = (Key("configmaps/a/settings"), Array("{}".utf8))
       for _ in 0..<3 { try await write(key, value, to: replica) }
-      var source: any LogSource = try await Recording.open(files, showsSecrets: false)
-      let later = try await write(key, value, to: replica)
-      try await follower.advance(renewing: &source, every: .zero, now: 600_000)
-      #expect(follower.position?.revision == later - 1)
+      var later: Revision?
+      let source = try await follower.advance(
+        opening: {
+          let view = try await Recording.open(files, showsSecrets: false)
+          if later == nil { later = try await write(key, value, to: replica) }
+          return view
+        }, every: .zero, now: 600_000)
+      #expect(follower.position?.revision == later.map { $0 - 1 })
       #expect(follower.completeSince == 60_000)
       #expect(try await source.moment(.latest).revision == later)
+    }
+  }
+
+  @Test func aBurstOfSeveralPagesIsJudgedOnceAndWithoutAView() async throws {
+    struct View { weak var session: RecordingSession? }
+    try await withRecording { files, replica, _ in
+      var follower = FindingFollower(FindingFollower.Options(namespace: nil, gate: FindingGate()))
+      try await follower.advance(in: Recording.open(files, showsSecrets: false), now: 60_000)
+      for index in 1...600 {
+        let deployment = """
+          {"metadata":{"name":"web","namespace":"a"},"spec":{"template":{"spec":{"containers":
+          [{"name":"web","image":"web","envFrom":[{"configMapRef":{"name":"v\(index)"}}]}]}}}}
+          """
+        try await write(
+          Key("deployments.apps/a/web"), Array(deployment.utf8), to: replica, at: 60_000)
+      }
+      let views = Mutex<[View]>([])
+      let judged = Mutex<[(missing: String, hasView: Bool)]>([])
+      follower.counts = { finding in
+        guard let name = finding.missing?.object.name else { return false }
+        let hasView = views.withLock { $0.contains { $0.session != nil } }
+        judged.withLock { $0.append((name, hasView)) }
+        return false
+      }
+      _ = try await follower.advance(
+        opening: {
+          let view = try await Recording.open(files, showsSecrets: false)
+          views.withLock { $0.append(View(session: view.session)) }
+          return view
+        }, every: .zero, now: 61_000)
+      // The step, and then the present.
+      #expect(judged.withLock { $0.map(\.missing) } == ["v600", "v600"])
+      #expect(judged.withLock { $0.map(\.hasView) } == [false, true])
     }
   }
 

@@ -24,12 +24,15 @@ struct ReadGraph {
   private var readers: [Input: Set<Result>] = [:]
   /// The results that have lost their last reader since `removeUnread`.
   private var unread: [Result] = []
+  /// The resources of which a result has ever read a prefix.
+  private var prefixed: Set<String> = []
 
   var count: Int { inputs.count }
 
   /// Returns the inputs that a write to an object changes.
-  static func inputs(changedWith object: Subject) -> [Input] {
+  func inputs(changedWith object: Subject) -> [Input] {
     var (found, prefix) = (([object] + object.enclosing).map(Input.subject), object.collection)
+    guard prefixed.contains(object.resource) else { return found }
     for scalar in object.name.unicodeScalars {
       prefix.name.unicodeScalars.append(scalar)
       found.append(.prefix(prefix))
@@ -41,6 +44,7 @@ struct ReadGraph {
     remove(result)
     inputs[result] = read
     for input in read { readers[input, default: []].insert(result) }
+    for case .prefix(let subject) in read { prefixed.insert(subject.resource) }
   }
 
   /// Removes and returns the results that depend on some inputs, up to the first summary.

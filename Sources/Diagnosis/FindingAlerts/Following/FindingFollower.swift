@@ -29,8 +29,6 @@ public struct FindingFollower {
 
   /// The most revisions that are replayed.
   public static let replayLimit: Revision = 20_000
-  /// Changes within this many milliseconds are applied together.
-  private static let stepMilliseconds: UInt64 = 5_000
   private static let markLimit: Int = 2_000
 
   /// The findings that each edit has brought.
@@ -46,6 +44,8 @@ public struct FindingFollower {
   private var losses: LossTracker = LossTracker()
   private var state: FollowedState?
   public private(set) var position: Incident.Moment?
+  /// The changes after `position` that have been read.
+  private var steps: StepQueue = StepQueue()
   /// The moment at which it last read a state without the changes before it.
   private var beginning: Incident.Moment?
   private var replayTime: Duration = .zero
@@ -149,50 +149,86 @@ public struct FindingFollower {
 
   /// Follows the history to its end, or until `deadline`.
   ///
-  /// - Parameters:
-  ///   - end: The last revision to follow, if the history has later ones.
-  ///   - now: Unix milliseconds.
+  /// - Parameter now: Unix milliseconds.
   /// - Returns: Whether it has reached the end.
   @discardableResult
   public mutating func advance(
-    in source: any LogSource, through end: Revision = .max, now: Int64,
-    deadline: ContinuousClock.Instant? = nil
+    in source: any LogSource, now: Int64, deadline: ContinuousClock.Instant? = nil
   ) async throws -> Bool {
     let latest = try await source.moment(.latest)
-    let present = Incident.Moment(revision: min(end, latest.revision), time: now)
-    while true {
-      let from = try await prepare(toward: present, retained: latest.retained, in: source)
-      guard from.revision < present.revision else { break }
-      var began = ContinuousClock.now
-      let page = try await source.nextWrites(after: from.revision, through: present.revision)
-      for changes in Self.steps(of: page.events) {
-        step(changes, notAfter: now)
-        replayTime += .now - began
-        began = .now
-        if let deadline, began > deadline { return false }
-      }
-      position?.revision = page.through
+    let present = Incident.Moment(revision: latest.revision, time: now)
+    while try await read(toward: present, retained: latest.retained, in: source, until: deadline) {
+      judgeSteps(notAfter: now, until: deadline)
+      if let deadline, .now > deadline { return false }
     }
-    replayTime = .zero
-    judge([], at: present, clock: now)
+    arrive(at: present)
     return true
   }
 
-  /// Follows a history to its present end, and meanwhile replaces the view of a recording by new ones.
-  /// An old view keeps the recorder's write-ahead log growing.
+  /// Follows a history to its present end, and returns its last view. It holds no view of a recording
+  /// while it judges, because an old view keeps the recorder's write-ahead log growing.
   ///
-  /// - Parameter lifetime: The time after which a view is replaced.
+  /// - Parameter lifetime: The longest time for which it reads from one view.
   mutating func advance(
-    renewing source: inout any LogSource, every lifetime: Duration, now: Int64
-  ) async throws {
-    guard source.recording != nil else {
-      try await advance(in: source, now: now)
-      return
+    opening open: () async throws -> any LogSource, every lifetime: Duration, now: Int64
+  ) async throws -> any LogSource {
+    var present = Incident.Moment(revision: .max, time: now)
+    while true {
+      do {
+        let source = try await open()
+        guard source.recording != nil else {
+          try await advance(in: source, now: now)
+          return source
+        }
+        let (latest, deadline) = (try await source.moment(.latest), ContinuousClock.now + lifetime)
+        present.revision = min(present.revision, latest.revision)
+        if try await !read(toward: present, retained: latest.retained, in: source, until: deadline)
+        {
+          arrive(at: present)
+          return source
+        }
+      }
+      judgeSteps(notAfter: now, until: nil)
     }
-    let end = try await source.moment(.latest).revision
-    while try await !advance(in: source, through: end, now: now, deadline: .now + lifetime) {
-      source = try await source.recording?.reopened() ?? source
+  }
+
+  /// Reads until a step is complete or `deadline` has passed, and returns whether it is behind.
+  private mutating func read(
+    toward present: Incident.Moment, retained: ClosedRange<Revision>, in source: any LogSource,
+    until deadline: ContinuousClock.Instant?
+  ) async throws -> Bool {
+    let from = try await prepare(toward: present, retained: retained, in: source)
+    guard from.revision < present.revision else { return false }
+    // After a failed read, the source may be another one.
+    var queue = exchange(&steps, with: StepQueue())
+    let began = ContinuousClock.now
+    while !queue.hasStep {
+      let start = max(from.revision, queue.through)
+      if start < present.revision {
+        let page = try await source.nextWrites(after: start, through: present.revision)
+        queue.add(page.events, through: page.through)
+      }
+      if queue.through >= present.revision { queue.flush() }
+      if let deadline, .now > deadline { break }
     }
+    steps = queue
+    replayTime += .now - began
+    return true
+  }
+
+  private mutating func judgeSteps(notAfter now: Int64, until deadline: ContinuousClock.Instant?) {
+    while let step = steps.next() {
+      let began = ContinuousClock.now
+      judge(step, notAfter: now)
+      position?.revision = step.through
+      replayTime += .now - began
+      if let deadline, .now > deadline { return }
+    }
+  }
+
+  private mutating func arrive(at present: Incident.Moment) {
+    (replayTime, steps) = (.zero, StepQueue())
+    judge([], at: present, clock: present.time)
   }
 
   /// Reads the state if the changes cannot keep it up to date, and returns its moment.
@@ -209,26 +245,14 @@ public struct FindingFollower {
     if completeSince == nil { (completeSince, beginning) = (moment.time, moment) }
     position = moment
     if try await state?.isComplete(at: moment.revision, in: source) != true {
-      state = nil
+      (state, steps) = (nil, StepQueue())
       state = try await FollowedState(reading: source, at: moment, namespace: options.namespace)
     }
     return moment
   }
 
-  private static func steps(of changes: [LoggedEvent]) -> [[LoggedEvent]] {
-    var (steps, start): ([[LoggedEvent]], UInt64) = ([], 0)
-    for change in changes {
-      let time = change.timeMilliseconds
-      if steps.isEmpty || time - min(time, start) >= stepMilliseconds {
-        steps.append([])
-        start = time
-      }
-      steps[steps.count - 1].append(change)
-    }
-    return steps
-  }
-
-  private mutating func step(_ changes: [LoggedEvent], notAfter now: Int64) {
+  private mutating func judge(_ step: StepQueue.Step, notAfter now: Int64) {
+    let changes = step.writes
     guard var moment = position, let first = changes.first, let last = changes.last
     else { return }
     let begin = min(Int64(clamping: first.timeMilliseconds), now)
@@ -250,7 +274,7 @@ public struct FindingFollower {
     let (before, gate) = (checks.state, options.gate)
     state?.apply(changes, at: now)
     position = now
-    compare(changes, from: before, of: previous, to: checks.state, at: now)
+    compare(changes, from: before, of: previous, to: checks, at: now)
     var starting = StartingServices(checks.state)
     let context = IncidentTracker.Context(
       awaitsPods: { starting.explain($0) },
@@ -274,27 +298,21 @@ public struct FindingFollower {
 
   private mutating func compare(
     _ changes: [LoggedEvent], from before: ClusterState, of previous: Incident.Moment,
-    to after: ClusterState, at now: Incident.Moment
+    to checks: IncrementalChecks, at now: Incident.Moment
   ) {
-    let comparison = StateComparison(from: before, to: after)
+    let comparison = StepComparison(of: changes, from: before, to: checks)
     var lost: [LossTracker.Loss] = []
-    let writes = Dictionary(grouping: changes, by: \.key).values.compactMap {
-      $0.first(where: \.isDeletion) ?? $0.last(where: \.isEdit) ?? $0.last
-    }
-    for change in writes.sorted(by: { $0.revision < $1.revision }) {
-      guard let object = Subject(change.key) else { continue }
-      var found = comparison.losses(through: object).filter(isWanted)
-      // An autoscaler brings a site back when it is needed.
-      found.removeAll {
-        $0.kind == .siteLost && !change.isDeletion
-          && (!change.isEdit || change.isByAutoscaler)
+    for history in comparison.histories {
+      let own = comparison.losses(in: history).filter { isWanted($0.finding) }
+      lost += own.filter { options.gate.fails(on: $0.finding) }
+      guard options.servesPage else { continue }
+      let others = comparison.findings(in: history).filter { other in
+        isWanted(other.finding) && !own.contains { $0.finding.isSameFault(as: other.finding) }
       }
-      lost += found.filter(options.gate.fails).map { LossTracker.Loss(finding: $0, write: change) }
-      guard options.servesPage, change.isEdit else { continue }
-      found += comparison.findings(through: object).filter { finding in
-        isWanted(finding) && !found.contains(where: finding.isSameFault)
+      let edited = (own + others).filter(\.write.isEdit)
+      for (version, effects) in Dictionary(grouping: edited, by: \.write.version) {
+        marks[version] = effects.prefix(10).map(\.finding)
       }
-      if !found.isEmpty { marks[change.version] = Array(found.prefix(10)) }
     }
     if !options.servesPage { losses.add(lost, from: before, of: previous, at: now.time) }
     guard marks.count > Self.markLimit else { return }
@@ -305,16 +323,5 @@ public struct FindingFollower {
   private func isWanted(_ finding: Finding) -> Bool {
     !options.gate.accepts(finding)
       && finding.subject.namespace == options.namespace ?? finding.subject.namespace
-  }
-}
-
-extension LoggedEvent {
-  fileprivate var isEdit: Bool { isExternal && provenance.subresource != "status" }
-
-  /// Without the values, little else counts as routine.
-  fileprivate var isByAutoscaler: Bool {
-    var header = self
-    header.value = []
-    return Change(event: header, previous: nil).isRoutine
   }
 }

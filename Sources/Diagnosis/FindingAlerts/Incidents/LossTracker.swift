@@ -3,10 +3,7 @@ import LogHistory
 
 /// Holds back the losses of each change, because an object may be deleted only to be replaced. Pure.
 struct LossTracker {
-  struct Loss: Sendable {
-    var finding: Finding
-    var write: LoggedEvent
-  }
+  typealias Loss = StepComparison.Effect
 
   private struct Batch {
     var before: ClusterState

@@ -135,14 +135,17 @@ public final class AlertService: Sendable {
       )
       let causes = follower.open.map(\.explanation)
       do {
-        var source = try await open()
-        let lines = try await source.recording?.notices() ?? []
-        for line in lines where notices?.contains(line) == false { note(line) }
-        notices = lines
-        if let gap = source.recording?.interruption { throw LogToolError(gap.cause) }
-        if isSaveDue || outage != nil { cluster = try await clusterUID(in: source) }
-        try await follower.advance(
-          renewing: &source, every: Self.viewLifetime, now: Timestamp.now.milliseconds)
+        do {
+          // This view ends before the replay.
+          let source = try await open()
+          let lines = try await source.recording?.notices() ?? []
+          for line in lines where notices?.contains(line) == false { note(line) }
+          notices = lines
+          if let gap = source.recording?.interruption { throw LogToolError(gap.cause) }
+          if isSaveDue || outage != nil { cluster = try await clusterUID(in: source) }
+        }
+        let source = try await follower.advance(
+          opening: open, every: Self.viewLifetime, now: Timestamp.now.milliseconds)
         if outage.take()?.isReported == true { alerts.append(Alert(state: .resumed)) }
         alerts += follower.messages(in: source, now: Timestamp.now.milliseconds)
       } catch {
