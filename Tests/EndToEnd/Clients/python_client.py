@@ -887,23 +887,30 @@ def leaders_die_and_nobody_notices():
         assert changed.wait_for(lambda: seen, LIMIT), "the informer saw nothing"
     core.delete_namespaced_config_map("first", NAMESPACE)
 
-    over, errors, written, breaks = threading.Event(), [], [], []
+    over, errors, written, breaks = threading.Event(), [], {}, []
 
     def write(writer):
         """Creates, changes twice and deletes objects, one step after the other."""
         number = 0
         while not over.is_set():
             name = f"new-{writer}-{number}"
+            steps = [(ADDED, "0"), (MODIFIED, "1"), (MODIFIED, "2")] + [(DELETED, "2")] * (number % 2)
             try:
-                sure(breaks, "create", lambda: core.create_namespaced_config_map(
-                    NAMESPACE, configmap(name, {"step": "0"}, {"set": "new"})), 409)
-                for step in ("1", "2"):
-                    sure(breaks, "patch", lambda: core.patch_namespaced_config_map(
-                        name, NAMESPACE, {"data": {"step": step}}, _content_type=MERGE))
-                if number % 2:
-                    sure(breaks, "delete", lambda: core.delete_namespaced_config_map(
-                        name, NAMESPACE), 404)
-                written.append(name)
+                for count, (kind, step) in enumerate(steps, 1):
+                    what = f"{kind} {name}"
+                    if kind == ADDED:
+                        sure(breaks, what, lambda: core.create_namespaced_config_map(
+                            NAMESPACE, configmap(name, {"step": step}, {"set": "new"})), 409)
+                    elif kind == MODIFIED:
+                        sure(breaks, what, lambda: core.patch_namespaced_config_map(
+                            name, NAMESPACE, {"data": {"step": step}}, _content_type=MERGE))
+                    else:
+                        sure(breaks, what, lambda: core.delete_namespaced_config_map(
+                            name, NAMESPACE), 404)
+                    # A paused server may still apply the broken request, which would undo a later step.
+                    if any(each.startswith(f"{what}:") for each in breaks):
+                        break
+                written[name] = steps[:count]
             except Exception as error:  # noqa: BLE001: whatever it is, the check fails
                 errors.append(f"{name}: {error!r}")
                 return
@@ -936,9 +943,7 @@ def leaders_die_and_nobody_notices():
     assert not errors, errors
     assert listed == [f"old-{number:02}" for number in range(30)], listed
     # The informer saw all that happened to each, once and in this order.
-    expected = {name: [(ADDED, "0"), (MODIFIED, "1"), (MODIFIED, "2")]
-                + [(DELETED, "2")] * (int(name.rsplit("-", 1)[1]) % 2) for name in written}
-    expected["first"] = [(ADDED, None), (DELETED, None)]
+    expected = written | {"first": [(ADDED, None), (DELETED, None)]}
 
     def all_seen():
         return len(seen) >= sum(map(len, expected.values()))
@@ -949,7 +954,7 @@ def leaders_die_and_nobody_notices():
         found = [(kind, step) for kind, about, step in seen if about == name]
         assert found == steps, f"{name}: {found}"
     left = names(core.list_namespaced_config_map(NAMESPACE, label_selector="set=new"))
-    assert left == sorted(name for name in written if int(name.rsplit("-", 1)[1]) % 2 == 0)
+    assert left == sorted(name for name, steps in written.items() if steps[-1][0] != DELETED)
     assert sorted(found.metadata.name for found in informer.cache.list()) == left
     informer.stop()
     print(f"    {len(written)} objects written, {len(seen)} events seen, "
