@@ -11,6 +11,9 @@ import Testing
       (rates: [200, 9_000, 200, 200, 200, 200], backlogUntil: 4, ends: [4]),
       (rates: [9_000, 6_000, 9_000, 4_000, 9_000], backlogUntil: 0, ends: []),
       (rates: [200, 4_000, 200, 200], backlogUntil: 0, ends: []),
+      (rates: [2_100] + Array(repeating: 2_000, count: 20), backlogUntil: 0, ends: [15]),
+      (rates: [2_100] + Array(repeating: 2_000, count: 20), backlogUntil: 18, ends: [18]),
+      (rates: Array(repeating: 200, count: 90), backlogUntil: 0, ends: [40, 81]),
     ] as [(rates: [Int], backlogUntil: Int, ends: [Int])])
   func aBurstEndsWhileHeartbeatsContinue(rates: [Int], backlogUntil: Int, ends: [Int]) {
     var detector = BurstDetector()

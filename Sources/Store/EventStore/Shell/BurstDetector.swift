@@ -17,7 +17,7 @@ struct BurstDetector: Sendable {
   ///
   /// - Parameter hasBacklog: Whether the burst's entries still await the projection, which defers
   ///   its end.
-  /// - Returns: True once for each burst, after its end.
+  /// - Returns: True once for each burst, after its end. A steady load counts as a series of bursts.
   mutating func record(bytes: Int, at now: UInt64, hasBacklog: Bool) -> Bool {
     let start = intervalStart ?? now
     intervalStart = start
@@ -27,9 +27,11 @@ struct BurstDetector: Sendable {
     let rate = Double(intervalBytes) / Double(now - start)
     (intervalStart, intervalBytes) = (now, 0)
     peakRate = max(peakRate, rate)
-    guard totalBytes >= Self.minimumBytes, rate * Self.decline <= peakRate, !hasBacklog else {
-      return false
-    }
+    // Without this limit, a steady load would keep the memory of its worst moment for ever.
+    let longestNanoseconds: Double = 30e9
+    let hasEnded =
+      rate * Self.decline <= peakRate || Double(totalBytes) >= peakRate * longestNanoseconds
+    guard totalBytes >= Self.minimumBytes, hasEnded, !hasBacklog else { return false }
     (totalBytes, peakRate) = (0, 0)
     return true
   }
