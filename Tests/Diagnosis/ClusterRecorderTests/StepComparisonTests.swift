@@ -46,17 +46,47 @@ struct StepComparisonTests {
         provenance: Provenance(user: "alice", verb: isDeleting ? "delete" : "patch"),
         timeMilliseconds: 0)
     }
-    let first = Entry(
-      key: Self.key, value: Self.service(hasPort: true), createRevision: 1, modRevision: 1)
-    let time = Timestamp(milliseconds: 0)
-    let checks = IncrementalChecks(
-      ClusterState(entries: [first], coverage: Coverage(withheld: []), time: time), namespace: nil)
-    let before = checks.state
+    let before = Self.state([Self.key: Self.service(hasPort: true)])
     let last = events.last.flatMap { $0.kind == .put ? $0.value : nil }
-    checks.apply([Self.key: last], at: time)
-    let after = checks.state.object(Subject(.services, namespace: "a", name: "web"))
-    let comparison = StepComparison(of: events, from: before, to: checks)
-    #expect(comparison.histories.flatMap(comparison.losses).map(\.write.revision) == expected)
-    #expect(checks.state.object(Subject(.services, namespace: "a", name: "web")) == after)
+    let after = Self.state(last.map { [Self.key: $0] } ?? [:])
+    var comparison = StepComparison(of: events, from: before, to: after)
+    let losses = comparison.histories.flatMap { comparison.losses(in: $0) }
+    #expect(losses.map(\.write.revision) == expected)
+  }
+
+  /// Each Ingress loses its host and is then annotated.
+  @Test(arguments: [5, 100, 1_000])
+  func manyLossesKeepTheirWritesWithABoundedNumberOfProbes(count: Int) {
+    func ingress(_ index: Int, generation: Int, note: String = "") -> (Key, [UInt8]) {
+      let metadata =
+        #""name":"i\#(index)","namespace":"a","generation":\#(generation),"#
+        + #""annotations":{"note":"\#(note)"}"#
+      let path = #"{"path":"/","backend":{"service":{"name":"s\#(index)"}}}"#
+      let rule = generation == 1 ? #"{"host":"h\#(index).test","http":{"paths":[\#(path)]}}"# : ""
+      return (
+        Subject(.ingresses, namespace: "a", name: "i\(index)").key,
+        Array(#"{"metadata":{\#(metadata)},"spec":{"rules":[\#(rule)]}}"#.utf8)
+      )
+    }
+    let first = (0..<count).map { ingress($0, generation: 1) }
+    let emptied = (0..<count).map { ingress($0, generation: 2) }
+    let annotated = (0..<count).map { ingress($0, generation: 2, note: "later") }
+    let events = zip(Revision(1)..., emptied + annotated).map { revision, write in
+      LoggedEvent(
+        revision: revision, kind: .put, key: write.0, value: write.1, previousRevision: 0,
+        provenance: Provenance(user: "alice", verb: "patch"), timeMilliseconds: 0)
+    }
+    var comparison = StepComparison(
+      of: events, from: Self.state(Dictionary(uniqueKeysWithValues: first)),
+      to: Self.state(Dictionary(uniqueKeysWithValues: annotated)))
+    let losses = comparison.histories.flatMap { comparison.losses(in: $0) }
+    #expect(losses.map(\.write.revision) == Array(1...Revision(count)))
+    #expect(comparison.probeCount == min(2 * count, StepComparison.probeLimit))
+  }
+
+  private static func state(_ values: [Key: [UInt8]]) -> ClusterState {
+    ClusterState(
+      entries: values.map { Entry(key: $0, value: $1, createRevision: 1, modRevision: 1) },
+      coverage: Coverage(withheld: []), time: Timestamp(milliseconds: 0))
   }
 }

@@ -40,7 +40,13 @@ package final class IncrementalChecks {
 
   /// - Parameter values: The new value of each written object; nil for a deleted one.
   package func apply(_ values: [Key: [UInt8]?], at time: Timestamp) {
-    Self.write(values, to: &keyspace)
+    let mutations = values.map { key, value -> Mutation in
+      value.map { .put(key: key, value: $0, revisionOffset: nil) } ?? .delete(key: key)
+    }
+    _ = keyspace.replay(
+      Transaction(
+        mutations: mutations, provenance: Provenance(user: "", verb: ""), timeMilliseconds: 0),
+      at: keyspace.revision + 1)
     reader.advance(to: keyspace.snapshot, time: time)
     guard !values.isEmpty else { return }
     var subjects = Set(values.keys.compactMap(Subject.init))
@@ -60,14 +66,6 @@ package final class IncrementalChecks {
       subjects = Self.subjects(of: expireEvidence())
     }
     _ = reader.forget { $0.removeUnread() }
-  }
-
-  /// Returns the state with another version of one object; nil deletes it.
-  package func state(setting key: Key, to value: [UInt8]?) -> ClusterState {
-    var (copy, changed) = (keyspace, reader.state)
-    Self.write([key: value], to: &copy)
-    changed.keyspace = copy.snapshot
-    return changed
   }
 
   /// Makes the findings equal to those of a full check.
@@ -90,16 +88,6 @@ package final class IncrementalChecks {
     guard finding.isSymptom else { return false }
     let present = found[finding.subject]?.first(where: finding.isSameFault)
     return present.map { $0.severity == .warning } ?? state.mayCrashAgain(finding.subject)
-  }
-
-  private static func write(_ values: [Key: [UInt8]?], to keyspace: inout KeyspaceState) {
-    let mutations = values.map { key, value -> Mutation in
-      value.map { .put(key: key, value: $0, revisionOffset: nil) } ?? .delete(key: key)
-    }
-    _ = keyspace.replay(
-      Transaction(
-        mutations: mutations, provenance: Provenance(user: "", verb: ""), timeMilliseconds: 0),
-      at: keyspace.revision + 1)
   }
 
   private static func subjects(of results: [ReadGraph.Result]) -> Set<Subject> {

@@ -7,20 +7,19 @@ extension ClusterState {
   /// A nil version removes its object.
   package typealias Versions = [Subject: JSONValue?]
 
+  /// The result shares all other objects, so the cost follows the number of versions.
   package func replacing(_ versions: Versions) -> ClusterState {
-    guard !versions.isEmpty else { return self }
-    let keys = Set(versions.keys.map(\.key))
-    let added = versions.compactMap { subject, version in
-      version.map {
+    // Each version comes back as the undo of a deletion.
+    let deletions = versions.map { subject, version in
+      let entry = version.map {
         Entry(key: subject.key, value: $0.serialized(), createRevision: 1, modRevision: 1)
       }
+      return Event(
+        revision: keyspace.revision, kind: .delete, key: subject.key, value: [], previous: entry,
+        provenance: Provenance(user: "", verb: ""), timeMilliseconds: 0, requestID: 0)
     }
     var state = self
-    state.keyspace =
-      KeyspaceState(
-        restoring: keyspace.entries(prefix: Key("")).filter { !keys.contains($0.key) } + added,
-        revision: keyspace.revision, requests: []
-      ).snapshot
+    state.keyspace = keyspace.undoing(deletions, to: keyspace.revision)
     return state
   }
 

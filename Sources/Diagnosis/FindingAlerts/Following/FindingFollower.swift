@@ -166,7 +166,7 @@ public struct FindingFollower {
   }
 
   /// Follows a history to its present end, and returns its last view. It holds no view of a recording
-  /// while it judges, because an old view keeps the recorder's write-ahead log growing.
+  /// while it judges writes, because an old view keeps the recorder's write-ahead log growing.
   ///
   /// - Parameter lifetime: The longest time for which it reads from one view.
   mutating func advance(
@@ -274,7 +274,7 @@ public struct FindingFollower {
     let (before, gate) = (checks.state, options.gate)
     state?.apply(changes, at: now)
     position = now
-    compare(changes, from: before, of: previous, to: checks, at: now)
+    compare(changes, from: before, of: previous, to: checks.state, at: now)
     var starting = StartingServices(checks.state)
     let context = IncidentTracker.Context(
       awaitsPods: { starting.explain($0) },
@@ -298,9 +298,9 @@ public struct FindingFollower {
 
   private mutating func compare(
     _ changes: [LoggedEvent], from before: ClusterState, of previous: Incident.Moment,
-    to checks: IncrementalChecks, at now: Incident.Moment
+    to after: ClusterState, at now: Incident.Moment
   ) {
-    let comparison = StepComparison(of: changes, from: before, to: checks)
+    var comparison = StepComparison(of: changes, from: before, to: after)
     var lost: [LossTracker.Loss] = []
     for history in comparison.histories {
       let own = comparison.losses(in: history).filter { isWanted($0.finding) }
