@@ -127,8 +127,14 @@ public struct ClusterReader: Sendable {
       let path = group.isEmpty ? "/api/v1" : "/apis/\(group)/\(version)"
       return try await api.response(at: path, subject: path)
     }
+    // A CRD that was deleted meanwhile would pass for a failing API or an unknown kind.
+    let hasOthers = wanted.contains { !ListPlan.isBuiltIn(group: $0.group) }
+    let remaining =
+      hasOthers ? DiscoveredResource.groupVersions(in: try await api.required("/apis")) : []
+    let listed = Set(remaining.map { "\($0)/\($1)" })
     var resources: [DiscoveredResource] = []
-    for ((group, version), response) in zip(wanted, responses) {
+    for ((group, version), response) in zip(wanted, responses)
+    where ListPlan.isBuiltIn(group: group) || listed.contains("\(group)/\(version)") {
       switch response {
       case .success(let document):
         resources += DiscoveredResource.all(in: document, group: group, version: version)

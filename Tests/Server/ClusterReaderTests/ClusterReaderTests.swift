@@ -134,6 +134,18 @@ struct ClusterReaderTests {
     #expect(listed.omissions.map(\.cause) == [.forbidden, .forbidden])
   }
 
+  @Test(arguments: [(true, 404, 0), (true, nil, 0), (false, 404, 1)] as [(Bool, Int?, Int)])
+  func aGroupThatVanishesDuringDiscoveryIsNoOmission(vanishes: Bool, code: Int?, omissions: Int)
+    async throws
+  {
+    var widgets = Self.widgets("v1")
+    widgets.vanishes = vanishes
+    let listed = try await read(
+      FakeCluster([widgets]) { path, _ in path == "/apis/example.com/v1" ? code : nil })
+    #expect(listed.omissions.count == omissions)
+    #expect(!listed.served.contains { $0.group == "example.com" })
+  }
+
   @Test func anAggregatedAPIGetsNoRequest() async throws {
     let spec: JSONValue = [
       "spec": ["group": "example.com", "version": "v1", "service": ["name": "s"]]

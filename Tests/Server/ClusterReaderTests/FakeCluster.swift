@@ -11,6 +11,8 @@ final class FakeCluster: ClusterAPI {
     var name: String
     var kind: String
     var items: [JSONValue] = []
+    /// Whether only the first list of groups has it.
+    var vanishes: Bool = false
 
     var prefix: String { (apiVersion == "v1" ? "/api/" : "/apis/") + apiVersion }
   }
@@ -45,15 +47,16 @@ final class FakeCluster: ClusterAPI {
       return log.count { $0 == path }
     }
     let code = fault(path, repeats)
-    if code == nil, let document = document(path) { return .success(document) }
+    if code == nil, let document = document(path, repeats) { return .success(document) }
     return .failure(APIStatus(code: code ?? 404, reason: "", message: "status \(code ?? 404)"))
   }
 
-  private func document(_ path: String) -> JSONValue? {
+  private func document(_ path: String, _ repeats: Int) -> JSONValue? {
     if path == "/version" { return ["gitVersion": .string("v1.\(minor).1+k3s1")] }
     if path == "/apis" {
       var seen: Set<String> = ["v1"]
-      let groups = resources.filter { seen.insert($0.apiVersion).inserted }.map { resource in
+      let present = resources.filter { repeats == 0 || !$0.vanishes }
+      let groups = present.filter { seen.insert($0.apiVersion).inserted }.map { resource in
         let parts = resource.apiVersion.split(separator: "/").map { JSONValue.string(String($0)) }
         return ["name": parts[0], "versions": [["version": parts[1]]]] as JSONValue
       }
